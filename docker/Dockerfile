@@ -2,6 +2,7 @@
 #   docker build -f docker/Dockerfile -t pgqueue-gateway .
 
 FROM rust:1.95-slim-trixie AS build
+RUN apt-get update && apt-get install --yes --no-install-recommends libssl-dev pkg-config
 WORKDIR /src
 COPY . .
 # Crates and objects are kept from one build to the next; a cache is not part of the image, so the binary is copied out,
@@ -11,7 +12,7 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     cargo build --release --locked -p cli && \
     strip --strip-debug -o /usr/local/bin/pgqueue-gateway target/release/pgqueue-gateway
 
-# The smallest image with the C library that the binary was linked with. One without a shell would do as well: nothing
+# The smallest image with the C library and OpenSSL that the binary was linked with. One without a shell would do as well: nothing
 # here calls any, the health check included.
 FROM debian:trixie-slim
 # For sslmode=verify-full.

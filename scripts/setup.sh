@@ -30,14 +30,22 @@ need_extension() {
     compgen -G "/usr/share/postgresql/*/extension/pg_$1.control" >/dev/null || extensions+=("$1")
 }
 
+need_openssl() {
+    need openssl openssl
+    need pkg-config pkg-config
+    pkg-config --exists openssl 2>/dev/null || missing+=(libssl-dev)
+}
+
 need_build() {
     need cc build-essential
+    need_openssl
     need_postgres
     need psql postgresql-client
 }
 
 need_lint() {
     need cc build-essential
+    need_openssl
     need python3 python3
 }
 

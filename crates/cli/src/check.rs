@@ -24,6 +24,9 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
     ];
     lines.extend(of_listeners(&server)?);
     lines.extend(of_schema(&status));
+    let warnings = store.schema.server_warnings().await;
+    let warnings = warnings.unwrap_or_else(|error| vec![format!("cannot check the server's settings: {error}")]);
+    lines.extend(warnings.iter().map(|warning| format!("warning     {warning}")));
     let is_usable = status.missing.is_empty();
     if is_usable {
         let differences = declared_topics::differences(&declared, &store.catalog).await.map_err(Failure::failed)?;

@@ -5,7 +5,28 @@ use std::collections::BTreeMap;
 /// pgJDBC's `targetServerType` where the primary will do, as the gateway takes it among several hosts.
 const SERVER_TYPES: [&str; 4] = ["any", "primary", "master", "preferPrimary"];
 
-/// Translates `jdbc:postgresql://HOST:PORT/DATABASE?PARAMETERS`. Parameters for TLS and the user get libpq's names; the
+/// pgJDBC's security parameters and their names in the gateway's URL. The store rejects the last three, which name Java
+/// classes. It does so only if the URL is used, so that `--database-url` can override such a URL.
+const SECURITY_PARAMETERS: &[(&str, &str)] = &[
+    ("sslmode", "sslmode"),
+    ("sslrootcert", "sslrootcert"),
+    ("sslcert", "sslcert"),
+    ("sslkey", "sslkey"),
+    ("sslpassword", "sslpassword"),
+    ("sslcrl", "sslcrl"),
+    ("sslcrldir", "sslcrldir"),
+    ("ssl_min_protocol_version", "ssl_min_protocol_version"),
+    ("ssl_max_protocol_version", "ssl_max_protocol_version"),
+    ("sslNegotiation", "sslnegotiation"),
+    ("channelBinding", "channel_binding"),
+    ("requireAuth", "require_auth"),
+    ("gssEncMode", "gssencmode"),
+    ("sslfactory", "sslfactory"),
+    ("sslhostnameverifier", "sslhostnameverifier"),
+    ("socketFactory", "socketFactory"),
+];
+
+/// Translates `jdbc:postgresql://HOST:PORT/DATABASE?PARAMETERS`. Security parameters and the user get libpq's names; the
 /// rest tunes the Java driver and is dropped.
 ///
 /// # Errors
@@ -26,8 +47,8 @@ pub(crate) fn postgres_url(jdbc: &str, username: Option<&str>, password: Option<
     let password = one_of("password", parameter("password"), "_PASSWORD", password)?;
 
     let mut url = "postgres://".to_owned();
-    if let Some(user) = user {
-        url.push_str(&encode(user));
+    if user.is_some() || password.is_some() {
+        url.push_str(&encode(user.unwrap_or_default()));
         if let Some(password) = password {
             url.push(':');
             url.push_str(&encode(password));
@@ -38,7 +59,7 @@ pub(crate) fn postgres_url(jdbc: &str, username: Option<&str>, password: Option<
     url.push('/');
     url.push_str(database);
     let mut separator = '?';
-    for (name, value) in connection_parameters(&parameters)? {
+    for (name, value) in connection_parameters(&parameters) {
         url.push_str(&format!("{separator}{name}={}", encode(&value)));
         separator = '&';
     }
@@ -69,20 +90,33 @@ fn parameters(query: &str) -> Result<BTreeMap<String, String>, String> {
 }
 
 /// Those that the gateway takes, under their names in its URL.
-fn connection_parameters(parameters: &BTreeMap<String, String>) -> Result<Vec<(&'static str, String)>, String> {
-    let mut translated = Vec::new();
-    for (jdbc, libpq) in
-        [("sslmode", "sslmode"), ("sslrootcert", "sslrootcert"), ("sslcert", "sslcert"), ("sslkey", "sslkey")]
-    {
-        if let Some(value) = parameters.get(jdbc) {
-            translated.push((libpq, value.clone()));
+fn connection_parameters(parameters: &BTreeMap<String, String>) -> BTreeMap<&'static str, String> {
+    let mut translated = BTreeMap::new();
+    for (name, value) in parameters {
+        let known = SECURITY_PARAMETERS.iter().find(|(jdbc, libpq)| name.eq_ignore_ascii_case(jdbc) || name == libpq);
+        let Some(&(_, name)) = known else { continue };
+        match (name, value.trim_start_matches("org.postgresql.ssl.")) {
+            // pgJDBC's own classes and defaults, which sslmode covers.
+            (
+                "sslfactory",
+                "LibPQFactory" | "jdbc4.LibPQFactory" | "NonValidatingFactory" | "DefaultJavaSSLFactory",
+            )
+            | ("sslhostnameverifier", "PGjdbcHostnameVerifier")
+            | ("gssencmode", "allow") => {}
+            _ => drop(translated.insert(name, value.clone())),
         }
     }
     // pgJDBC: ssl=true without sslmode means verify-full (`SslMode.of`).
-    if parameters.get("ssl").is_some_and(|ssl| ssl.is_empty() || ssl == "true") && !parameters.contains_key("sslmode") {
-        translated.push(("sslmode", "verify-full".to_owned()));
+    if parameters.get("ssl").is_some_and(|ssl| ssl.is_empty() || ssl.eq_ignore_ascii_case("true")) {
+        translated.entry("sslmode").or_insert_with(|| "verify-full".to_owned());
     }
-    Ok(translated)
+    // Java's default factory verifies the certificate in every mode.
+    if parameters.get("sslfactory").is_some_and(|class| class.ends_with(".DefaultJavaSSLFactory"))
+        && let Some(mode) = translated.get_mut("sslmode").filter(|mode| *mode == "require")
+    {
+        "verify-ca".clone_into(mode);
+    }
+    translated
 }
 
 /// Percent-encodes everything that could end a part of a URL.

@@ -17,8 +17,7 @@ pub(crate) enum OsUser {
 impl OsUser {
     /// `postgres` if it exists, else `nobody`.
     pub(crate) fn for_server() -> Result<OsUser, Error> {
-        let ourselves = fs::metadata("/proc/self").map_err(|e| Error::io("/proc/self", e))?.uid();
-        if ourselves != 0 {
+        if !nix::unistd::Uid::effective().is_root() {
             return Ok(OsUser::Ourselves);
         }
         let passwd = fs::read_to_string("/etc/passwd").map_err(|e| Error::io("/etc/passwd", e))?;

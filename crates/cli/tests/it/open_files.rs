@@ -27,7 +27,7 @@ async fn clients_beyond_the_limit_are_refused_and_all_others_served() {
     let gateway = GatewayProcess::start_under(&["prlimit", LIMIT], database.url(), &[]);
     let clients: Vec<_> = join_all((0..400).map(|_| served(&gateway))).await;
     let mut clients: Vec<Client> = clients.into_iter().flatten().collect();
-    assert!((150..250).contains(&clients.len()), "{} of 400 are served", clients.len());
+    assert!((130..250).contains(&clients.len()), "{} of 400 are served", clients.len());
 
     // Each takes a connection to Postgres, of which few are open so far.
     let request = InitProducerIdRequest::default().with_transactional_id(None);

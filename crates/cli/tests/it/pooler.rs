@@ -17,6 +17,8 @@ use crate::{
     process::{GatewayProcess, free_port},
 };
 
+mod settings;
+
 /// Ends when dropped.
 struct PgBouncer {
     child: Child,

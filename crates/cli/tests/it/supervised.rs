@@ -1,10 +1,7 @@
 //! What supervisors are told: systemd by a datagram, the health check of a container by an exit code.
 
 use std::{
-    os::{
-        linux::net::SocketAddrExt,
-        unix::net::{SocketAddr, UnixDatagram},
-    },
+    os::unix::net::UnixDatagram,
     process::{Command, Output},
     time::{Duration, Instant},
 };
@@ -18,11 +15,17 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// A socket as systemd makes it, with a path or an abstract name, and the assignment of the variable that names it.
 fn service_manager(is_abstract: bool) -> (UnixDatagram, String) {
     let name = format!("{}/pgqueue-gateway-notify-{}", std::env::temp_dir().display(), std::process::id());
-    let (socket, variable) = if is_abstract {
-        (UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(&name).unwrap()), format!("NOTIFY_SOCKET=@{name}"))
-    } else {
-        let _ = std::fs::remove_file(&name);
-        (UnixDatagram::bind(&name), format!("NOTIFY_SOCKET={name}"))
+    let (socket, variable) = match is_abstract {
+        #[cfg(target_os = "linux")]
+        true => {
+            use std::os::{linux::net::SocketAddrExt, unix::net::SocketAddr};
+            (UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(&name).unwrap()), format!("NOTIFY_SOCKET=@{name}"))
+        }
+        _ => {
+            let name = format!("{name}-{is_abstract}");
+            let _ = std::fs::remove_file(&name);
+            (UnixDatagram::bind(&name), format!("NOTIFY_SOCKET={name}"))
+        }
     };
     let socket = socket.unwrap();
     socket.set_read_timeout(Some(PATIENCE)).unwrap();

@@ -14,6 +14,10 @@ use crate::{
 /// What has to be there before the first request: the schema, the ACLs and the declared topics.
 pub(crate) async fn prepare(shared: &Shared) -> Result<(), StoreError> {
     prepare_schema(shared).await?;
+    // Advisory: a role that cannot read the statistics views can still serve.
+    for warning in shared.store.schema.server_warnings().await.unwrap_or_default() {
+        warn!("{warning}");
+    }
     shared.authorizer.refresh(&shared.store.security).await?;
     let topics = &shared.config.topics;
     declared_topics::make(&topics.declared.topics, &shared.store.catalog, topics.num_partitions).await

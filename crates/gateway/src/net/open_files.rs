@@ -8,9 +8,11 @@ use super::admission::HTTP_CONNECTIONS;
 
 /// What is open beside the connections to Postgres and to Kafka clients: standard streams, listeners, the runtime's
 /// own, HTTP connections, a refused client until it is closed.
-const OTHERS: u64 = 20 + HTTP_CONNECTIONS as u64;
+const OTHERS: u64 = 22 + HTTP_CONNECTIONS as u64;
 /// A migration's, the lease's and the one that listens, beside those of `--db-max-connections`.
 const MORE_POSTGRES: u64 = 4;
+/// The socket to the server, and both ends of the driver's connection to the store's relay.
+const FILES_PER_POSTGRES: u64 = 3;
 
 /// The limit leaves nothing for Kafka clients.
 #[derive(Debug, thiserror::Error)]
@@ -26,7 +28,7 @@ pub struct TooFewOpenFiles {
 /// # Errors
 /// [`TooFewOpenFiles`] if that is none.
 pub(crate) fn kafka_connections(kafka: u32, postgres: u32) -> Result<u32, TooFewOpenFiles> {
-    let needed = u64::from(postgres) + MORE_POSTGRES + OTHERS;
+    let needed = (u64::from(postgres) + MORE_POSTGRES) * FILES_PER_POSTGRES + OTHERS;
     let wanted = needed + u64::from(kafka);
     let limit = raised(wanted);
     let Some(left) = limit.checked_sub(needed).filter(|left| *left > 0) else {
@@ -65,7 +67,7 @@ mod tests {
     fn connections_that_do_not_fit_are_cut_to_what_does() {
         assert_eq!(kafka_connections(10, 16).unwrap(), 10);
         let few = kafka_connections(1, u32::MAX).unwrap_err().to_string();
-        let needed = u64::from(u32::MAX) + MORE_POSTGRES + OTHERS;
+        let needed = (u64::from(u32::MAX) + MORE_POSTGRES) * FILES_PER_POSTGRES + OTHERS;
         assert!(few.contains(&format!("{needed} are needed")), "{few}");
     }
 }

@@ -10,7 +10,8 @@ use crate::schema::{PartitionInterval, SchemaProfile};
 pub struct PostgresConfig {
     /// Connection URL: postgres://USER:PASSWORD@HOST:PORT/DATABASE
     ///
-    /// With libpq's parameters, as in ?sslmode=verify-full. Of several servers, HOST1:PORT,HOST2:PORT, the primary is used,
+    /// Accepts libpq's parameters (as in ?sslmode=verify-full), keyword=value strings and PG* variables.
+    /// Of several servers, HOST1:PORT,HOST2:PORT, the primary is used,
     /// also when that becomes another one. A pooler in transaction mode must keep track of prepared statements
     /// (PgBouncer 1.21 or newer with max_prepared_statements).
     #[arg(long, value_name = "URL", hide_env_values = true, hide_default_value = true)]

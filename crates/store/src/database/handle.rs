@@ -6,10 +6,10 @@ use std::{
     time::Duration,
 };
 
-use sqlx::{ConnectOptions, Connection, PgConnection, PgPool, Postgres, Row, pool::PoolConnection};
+use sqlx::{Connection, PgConnection, PgPool, Postgres, Row, pool::PoolConnection};
 use tokio::{sync::OnceCell, time::timeout};
 
-use super::{encoding::Encoding, pool::PoolUse, pooler, primary::Primary, servers::Servers, session, tables::Tables};
+use super::{encoding::Encoding, pool::PoolUse, pooler, primary::Primary, session, tables::Tables};
 use crate::{config::StoreConfig, error::StoreError};
 
 /// Connections to one database and the names of the tables in it; cheap to clone.
@@ -87,7 +87,7 @@ impl Database {
     /// # Errors
     /// [`StoreError::SchemaNotReady`] if a pooler loses prepared statements.
     pub(crate) async fn check_pooler(&self) -> Result<(), StoreError> {
-        let check = async { pooler::check_statements(&self.inner.primary.pools().await?.server()).await };
+        let check = async { pooler::check_statements(self.inner.primary.pools().await?.server()).await };
         self.inner.pooler.get_or_try_init(|| check).await.copied()
     }
 
@@ -97,13 +97,13 @@ impl Database {
     /// [`StoreError::Unavailable`] when none was to be had in time.
     pub(crate) async fn connect_alone(&self) -> Result<PgConnection, StoreError> {
         let pools = self.inner.primary.pools().await?;
-        session::connect_alone(&self.inner.config.postgres, &pools.server()).await
+        session::connect_alone(&self.inner.config.postgres, pools.server()).await
     }
 
     /// Makes a connection as somebody else, and closes it.
     pub(crate) async fn try_role(&self, role: &str, password: &str) -> Result<(), sqlx::Error> {
         let pools = self.inner.primary.pools().await.map_err(|_| sqlx::Error::PoolTimedOut)?;
-        let connecting = pools.server().username(role).password(password);
+        let connecting = pools.server().as_role(role, password);
         let connected = timeout(self.inner.config.postgres.acquire_timeout, connecting.connect()).await;
         connected.map_err(|_| sqlx::Error::PoolTimedOut)??.close().await
     }
@@ -115,11 +115,11 @@ impl Database {
     pub(crate) async fn for_listening(&self) -> Result<PgPool, StoreError> {
         let server = match &self.inner.config.direct_database_url {
             Some(url) => {
-                let mut servers = Servers::named_by(url, self.inner.primary.password())?;
+                let mut servers = self.inner.primary.servers_named_by(url)?;
                 let primary = servers.primary(None).await?;
-                servers.options(primary)
+                servers.get(primary).clone()
             }
-            None => self.inner.primary.pools().await?.server(),
+            None => self.inner.primary.pools().await?.server().clone(),
         };
         let shares_sessions = &self.inner.shares_sessions;
         if shares_sessions.load(Ordering::Relaxed) || pooler::shares_sessions(&server).await? {
@@ -127,7 +127,7 @@ impl Database {
             let reason = "LISTEN hears nothing behind a pooler in transaction mode; --direct-database-url goes past it";
             return Err(StoreError::Unavailable(reason.to_owned()));
         }
-        Ok(session::for_listening(&self.inner.config.postgres, server))
+        session::for_listening(&self.inner.config.postgres, &server)
     }
 
     /// Whether a connection that a task kept for so long may be used again.

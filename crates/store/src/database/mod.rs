@@ -1,8 +1,8 @@
 //! What all rooms share: connections, table names, settings.
 
+mod connection_string;
 mod encoding;
 mod handle;
-mod hosts;
 mod password;
 mod pool;
 mod pooler;
@@ -12,9 +12,10 @@ pub(crate) mod retry;
 mod role;
 mod servers;
 pub(crate) mod session;
-mod socket;
+mod settings;
 mod statements;
 mod tables;
+mod transport;
 mod watch;
 
 pub(crate) use encoding::{Encoding, original};

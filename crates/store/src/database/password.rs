@@ -12,17 +12,16 @@ use std::{
     time::Duration,
 };
 
-use sqlx::postgres::PgConnectOptions;
 use tokio::{process::Command, time::timeout};
 
-use super::hosts;
+use super::connection_string;
 use crate::{config::PostgresConfig, error::StoreError};
 
 /// A command that takes longer is given up.
 const COMMAND_TIME: Duration = Duration::from_secs(30);
 
 #[derive(Default)]
-pub(super) struct Password {
+pub(crate) struct Password {
     source: Option<Source>,
     latest: RwLock<Option<String>>,
     /// The last attempt to read it has failed, which was told.
@@ -43,7 +42,7 @@ impl Password {
     pub(super) fn new(config: &PostgresConfig, url: &str) -> Result<Password, StoreError> {
         let file = config.database_password_file.clone().map(Source::File);
         let source = file.or_else(|| config.database_password_command.clone().map(Source::Command));
-        if source.is_some() && hosts::has_password(url) {
+        if source.is_some() && connection_string::has_password(url) {
             let reason =
                 "--database-url has a password, and so has --database-password-file or --database-password-command";
             return Err(StoreError::InvalidConfig(reason.to_owned()));
@@ -51,12 +50,8 @@ impl Password {
         Ok(Password { source, ..Password::default() })
     }
 
-    /// The way to a server, with the latest password.
-    pub(super) fn on(&self, server: &PgConnectOptions) -> PgConnectOptions {
-        match &*self.latest.read().unwrap_or_else(PoisonError::into_inner) {
-            Some(password) => server.clone().password(password),
-            None => server.clone(),
-        }
+    pub(super) fn latest(&self) -> Option<String> {
+        self.latest.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// How long to wait until it is worth reading it again; `None`: there is nothing to read.

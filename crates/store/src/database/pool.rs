@@ -5,16 +5,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use sqlx::{
-    PgPool, Postgres,
-    pool::PoolConnection,
-    postgres::{PgConnectOptions, PgPoolOptions},
-};
+use sqlx::{PgPool, Postgres, pool::PoolConnection, postgres::PgPoolOptions};
 
-use super::{
-    session::{session_setup, set_up},
-    watch::Watch,
-};
+use super::{session::Sessions, watch::Watch};
 use crate::{
     config::PostgresConfig,
     error::{Backoff, StoreError},
@@ -83,14 +76,13 @@ impl Pool {
     /// called in a tokio runtime.
     pub(super) fn new(
         config: &PostgresConfig,
-        server: &PgConnectOptions,
+        sessions: &Arc<Sessions>,
         size: Size,
         watch: &Arc<Watch>,
         gate: &Arc<Mutex<Gate>>,
     ) -> Pool {
         let after = |ms| size.expires.then_some(Duration::from_millis(ms));
-        let setup: Arc<str> = session_setup(config).into();
-        let port = server.get_port();
+        let connecting = Arc::clone(sessions);
         let admitting = Arc::clone(watch);
         let connections = PgPoolOptions::new()
             .max_connections(size.most)
@@ -100,14 +92,14 @@ impl Pool {
             .max_lifetime(after(config.db_max_lifetime_ms))
             .idle_timeout(after(config.db_idle_timeout_ms))
             .after_connect(move |connection, _| {
-                let setup = Arc::clone(&setup);
-                Box::pin(async move { set_up(connection, port, &setup).await })
+                let sessions = Arc::clone(&connecting);
+                Box::pin(async move { sessions.set_up(connection).await })
             })
             .before_acquire(move |connection, meta| {
                 let watch = Arc::clone(&admitting);
                 Box::pin(async move { Ok(watch.admit(connection, meta.idle_for).await) })
             })
-            .connect_lazy_with(server.clone());
+            .connect_lazy_with(sessions.options().clone());
         Pool {
             connections,
             gate: Arc::clone(gate),
@@ -143,14 +135,6 @@ impl Pool {
         // It is gone, whatever the server says.
         let _ = connection.close().await;
         true
-    }
-
-    pub(super) fn server(&self) -> PgConnectOptions {
-        (*self.connections.connect_options()).clone()
-    }
-
-    pub(super) fn set_server(&self, server: &PgConnectOptions) {
-        self.connections.set_connect_options(server.clone());
     }
 
     /// When they are free.

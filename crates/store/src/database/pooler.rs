@@ -1,8 +1,9 @@
 //! What a pooler in transaction mode does to sessions (B053): it gives that of one client to another one between two
 //! transactions. Both questions are asked with two connections, of which the other one takes the session of the first.
 
-use sqlx::{ConnectOptions, Connection, PgConnection, Row, postgres::PgConnectOptions};
+use sqlx::{Connection, PgConnection, Row};
 
+use super::transport::Server;
 use crate::error::{POOLER_LOSES_STATEMENTS, StoreError};
 
 /// How often it is tried: a third client may have been quicker.
@@ -11,7 +12,7 @@ const ROUNDS: usize = 16;
 /// # Errors
 /// [`StoreError::SchemaNotReady`] with what to do if the first does not find its prepared statement again: it might even
 /// run somebody else's of the same name. Others if the server cannot be asked.
-pub(super) async fn check_statements(server: &PgConnectOptions) -> Result<(), StoreError> {
+pub(super) async fn check_statements(server: &Server) -> Result<(), StoreError> {
     let (mut one, mut other) = (server.connect().await?, server.connect().await?);
     let used = async {
         for _ in 0..ROUNDS {
@@ -32,7 +33,7 @@ pub(super) async fn check_statements(server: &PgConnectOptions) -> Result<(), St
 
 /// Whether sessions change hands. Who listens in one of them hears nothing, and whoever has it next gets notifications
 /// that he does not expect.
-pub(super) async fn shares_sessions(server: &PgConnectOptions) -> Result<bool, StoreError> {
+pub(super) async fn shares_sessions(server: &Server) -> Result<bool, StoreError> {
     let (mut one, mut other) = (server.connect().await?, server.connect().await?);
     let shared = async {
         for _ in 0..ROUNDS {

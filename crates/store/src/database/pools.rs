@@ -7,12 +7,13 @@ use std::{
 };
 
 use futures::{FutureExt, future::BoxFuture};
-use sqlx::{PgConnection, Postgres, pool::PoolConnection, postgres::PgConnectOptions};
+use sqlx::{PgConnection, Postgres, pool::PoolConnection};
 use tokio::time::timeout;
 
 use super::{
     pool::{Gate, Pool, PoolUse, Size},
-    socket,
+    session::Sessions,
+    transport::Server,
     watch::Watch,
 };
 use crate::{config::StoreConfig, error::StoreError};
@@ -20,7 +21,6 @@ use crate::{config::StoreConfig, error::StoreError};
 /// What maintenance allows itself.
 const LONGEST_STATEMENT: Duration = Duration::from_secs(600);
 
-#[derive(Debug)]
 pub(super) struct Pools {
     pub(super) reads: Pool,
     pub(super) coordination: Pool,
@@ -29,13 +29,15 @@ pub(super) struct Pools {
     /// wait for another one until other gateways take this one for dead. It is kept: a server that is full
     /// might not give a second one. No other pool shuts its gate.
     pub(super) lease: Pool,
+    server: Server,
     watch: Arc<Watch>,
     acquire_timeout: Duration,
 }
 
 impl Pools {
     /// As [`Pool::new`], with settings that were checked.
-    pub(super) fn new(config: &StoreConfig, server: &PgConnectOptions) -> Pools {
+    pub(super) fn new(config: &StoreConfig, server: &Server) -> Result<Pools, StoreError> {
+        let sessions = Arc::new(Sessions::new(&config.postgres, server)?);
         let (postgres, watch) = (&config.postgres, Arc::new(Watch::new()));
         let gate = Arc::new(Mutex::new(Gate::new()));
         let lease_gate = Arc::new(Mutex::new(Gate::new()));
@@ -44,21 +46,22 @@ impl Pools {
         let [kept_for_reads, kept_for_coordination] = halves(postgres.db_min_connections);
         let pool = |least: u32, most, statement_timeout| {
             let size = Size { least: least.min(most), most, expires: true, statement_timeout };
-            Pool::new(postgres, server, size, &watch, &gate)
+            Pool::new(postgres, &sessions, size, &watch, &gate)
         };
         let statement_timeout = match postgres.statement_timeout {
             Duration::ZERO => LONGEST_STATEMENT,
             limit => limit,
         };
         let of_lease = Size { least: 0, most: 1, expires: false, statement_timeout };
-        Pools {
+        Ok(Pools {
             reads: pool(kept_for_reads, reads, statement_timeout),
             coordination: pool(kept_for_coordination, coordination, LONGEST_STATEMENT),
             appends: pool(0, writers, LONGEST_STATEMENT),
-            lease: Pool::new(postgres, server, of_lease, &watch, &lease_gate),
+            lease: Pool::new(postgres, &sessions, of_lease, &watch, &lease_gate),
+            server: server.clone(),
             watch: Arc::clone(&watch),
             acquire_timeout: postgres.acquire_timeout,
-        }
+        })
     }
 
     /// What else can be done for a pool that got no connection: all that it has may wait for a server that is gone, or the server
@@ -71,7 +74,7 @@ impl Pools {
         async move {
             if pool.is_stuck() {
                 tracing::warn!("the server of all connections is silent; they are made anew");
-                socket::end_all(self.server().get_port());
+                self.server.sockets().abort_all();
             } else {
                 // One that is away has no use for it.
                 let is_there = self.watch.has_served_within(self.acquire_timeout * 3);
@@ -96,13 +99,8 @@ impl Pools {
     }
 
     /// Where all of them connect to.
-    pub(super) fn server(&self) -> PgConnectOptions {
-        self.reads.server()
-    }
-
-    /// Connections that are made from now on go there.
-    pub(super) fn set_server(&self, server: &PgConnectOptions) {
-        self.each().into_iter().for_each(|pool| pool.set_server(server));
+    pub(super) fn server(&self) -> &Server {
+        &self.server
     }
 
     /// Whether a connection that was kept for `idle_for` may be used again, by the same rules as one

@@ -11,7 +11,7 @@ use super::{
     pool::Pool,
     pools::Pools,
     servers::{PAUSE, Servers},
-    socket,
+    transport::Sockets,
 };
 use crate::{config::StoreConfig, error::StoreError};
 
@@ -22,6 +22,7 @@ pub(super) struct Primary {
     found: watch::Receiver<Found>,
     acquire_timeout: Duration,
     password: Arc<Password>,
+    sockets: Arc<Sockets>,
     /// Looks for the primary, if the URL names several servers, and one that reads the password again.
     tasks: Vec<AbortOnDropHandle<()>>,
 }
@@ -35,30 +36,32 @@ impl Primary {
         let missing = || StoreError::InvalidConfig("no database: set --database-url".to_owned());
         let url = config.postgres.database_url.as_deref().ok_or_else(missing)?;
         let password = Arc::new(Password::new(&config.postgres, url)?);
-        let servers = Servers::named_by(url, &password)?;
-        let mut ports: Vec<u16> = servers.ports().collect();
+        let sockets = Arc::default();
+        let servers = Servers::named_by(url, &password, &sockets)?;
         if let Some(direct) = &config.direct_database_url {
-            ports.extend(Servers::named_by(direct, &password)?.ports());
+            Servers::named_by(direct, &password, &sockets)
+                .map_err(|error| error.in_context("--direct-database-url"))?;
         }
         let acquire_timeout = config.postgres.acquire_timeout;
         let mut tasks = Vec::new();
         let interval = password.interval();
         let found = if servers.are_several() || interval.is_some() {
             let (finder, found) = watch::channel(Err(StoreError::Unavailable("no server has answered yet".to_owned())));
-            tasks.push(tokio::spawn(find(config.clone(), servers, ports, Arc::clone(&password), finder)));
+            tasks.push(tokio::spawn(find(config.clone(), servers, Arc::clone(&password), finder)));
             found
         } else {
-            watch::channel(Ok(Arc::new(Pools::new(config, &servers.options(0))))).1
+            watch::channel(Ok(Arc::new(Pools::new(config, servers.get(0))?))).1
         };
         if let Some(interval) = interval {
-            tasks.push(tokio::spawn(renew(interval, Arc::clone(&password), found.clone())));
+            tasks.push(tokio::spawn(renew(interval, Arc::clone(&password))));
         }
         let tasks = tasks.into_iter().map(AbortOnDropHandle::new).collect();
-        Ok(Primary { found, acquire_timeout, password, tasks })
+        Ok(Primary { found, acquire_timeout, password, sockets, tasks })
     }
 
-    pub(super) fn password(&self) -> &Arc<Password> {
-        &self.password
+    /// The servers of another URL. They share the password source, and a failover closes their sockets too.
+    pub(super) fn servers_named_by(&self, url: &str) -> Result<Servers, StoreError> {
+        Servers::named_by(url, &self.password, &self.sockets)
     }
 
     /// # Errors
@@ -106,55 +109,45 @@ impl Primary {
         if let Some(pools) = self.pools_now() {
             pools.close().await;
         }
+        self.sockets.drain().await;
     }
 }
 
 /// Waits for the first password, and then for the primary.
-async fn find(
-    config: StoreConfig,
-    servers: Servers,
-    ports: Vec<u16>,
-    password: Arc<Password>,
-    finder: watch::Sender<Found>,
-) {
+async fn find(config: StoreConfig, servers: Servers, password: Arc<Password>, finder: watch::Sender<Found>) {
     while let Err(reason) = password.read().await {
         finder.send_modify(|found| *found = Err(StoreError::Unavailable(reason)));
         tokio::time::sleep(PAUSE).await;
     }
     if servers.are_several() {
-        return follow(config, servers, ports, finder).await;
+        return follow(config, servers, finder).await;
     }
-    finder.send_modify(|found| *found = Ok(Arc::new(Pools::new(&config, &servers.options(0)))));
+    finder.send_modify(|found| *found = Pools::new(&config, servers.get(0)).map(Arc::new));
 }
 
-/// Gives the pools the latest password, for ever.
-async fn renew(interval: Duration, password: Arc<Password>, found: watch::Receiver<Found>) {
+/// Keeps the password for new connections current.
+async fn renew(interval: Duration, password: Arc<Password>) {
     loop {
         tokio::time::sleep(interval).await;
         let _ = password.read().await; // it says itself what is wrong
-        if let Ok(pools) = &*found.borrow() {
-            pools.set_server(&password.on(&pools.server()));
-        }
     }
 }
 
 /// Looks for ever. While no server accepts writes, the last primary stays: it may come back.
-async fn follow(config: StoreConfig, mut servers: Servers, ports: Vec<u16>, finder: watch::Sender<Found>) {
+async fn follow(config: StoreConfig, mut servers: Servers, finder: watch::Sender<Found>) {
     let mut present = None;
     loop {
         match servers.primary(present).await {
             Ok(place) if present != Some(place) => {
-                let options = servers.options(place);
-                if present.replace(place).is_some() {
-                    tracing::warn!(
-                        host = options.get_host(),
-                        port = options.get_port(),
-                        "another server is the primary now"
-                    );
+                let server = servers.get(place);
+                if present.is_some() {
+                    tracing::warn!(host = server.host(), port = server.port(), "another server is the primary now");
                     // Whoever waits for an answer of the former one, which may never come, is told at once.
-                    ports.iter().for_each(|port| socket::end_all(*port));
+                    server.sockets().abort_all();
                 }
-                let former = finder.send_replace(Ok(Arc::new(Pools::new(&config, &options))));
+                let pools = Pools::new(&config, server).map(Arc::new);
+                present = pools.is_ok().then_some(place);
+                let former = finder.send_replace(pools);
                 if let Ok(former) = former {
                     tokio::spawn(async move { former.close().await });
                 }

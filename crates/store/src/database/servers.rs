@@ -2,14 +2,18 @@
 
 use std::{cmp::Reverse, sync::Arc, time::Duration};
 
-use sqlx::{ConnectOptions, PgConnection, Row, postgres::PgConnectOptions};
+use sqlx::{PgConnection, Row};
 use tokio::{
     sync::watch,
     task::JoinSet,
     time::{sleep, timeout},
 };
 
-use super::{hosts, password::Password};
+use super::{
+    connection_string,
+    password::Password,
+    transport::{Server, Sockets},
+};
 use crate::error::StoreError;
 
 /// For the first answers. Later ones are not waited for, so that a dead server holds nobody up.
@@ -33,8 +37,7 @@ type Answer = Result<String, String>;
 /// Those that one URL names.
 pub(super) struct Servers {
     /// Never empty.
-    options: Vec<PgConnectOptions>,
-    password: Arc<Password>,
+    servers: Vec<Server>,
     /// What each has said last; none before [`Servers::primary`] was asked for.
     answers: Vec<watch::Receiver<Option<Answer>>>,
     /// They ask until this is dropped.
@@ -45,24 +48,21 @@ pub(super) struct Servers {
 
 impl Servers {
     /// # Errors
-    /// As [`hosts::servers`].
-    pub(super) fn named_by(url: &str, password: &Arc<Password>) -> Result<Servers, StoreError> {
-        let options = hosts::servers(url)?;
+    /// As [`connection_string::targets`].
+    pub(super) fn named_by(url: &str, password: &Arc<Password>, sockets: &Arc<Sockets>) -> Result<Servers, StoreError> {
+        let targets = connection_string::targets(url)?;
         // A URL with one of its own may name another user.
-        let password = if hosts::has_password(url) { Arc::default() } else { Arc::clone(password) };
-        Ok(Servers { options, password, answers: Vec::new(), askers: JoinSet::new(), latest_timeline: String::new() })
+        let password = if connection_string::has_password(url) { Arc::default() } else { Arc::clone(password) };
+        let servers = targets.into_iter().map(|target| Server::new(target, &password, sockets)).collect();
+        Ok(Servers { servers, answers: Vec::new(), askers: JoinSet::new(), latest_timeline: String::new() })
     }
 
     pub(super) fn are_several(&self) -> bool {
-        self.options.len() > 1
+        self.servers.len() > 1
     }
 
-    pub(super) fn options(&self, place: usize) -> PgConnectOptions {
-        self.password.on(&self.options[place])
-    }
-
-    pub(super) fn ports(&self) -> impl Iterator<Item = u16> {
-        self.options.iter().map(PgConnectOptions::get_port)
+    pub(super) fn get(&self, place: usize) -> &Server {
+        &self.servers[place]
     }
 
     /// The place of the server that accepts writes; a single one is not asked. If several do, the one on the latest
@@ -76,9 +76,9 @@ impl Servers {
             return Ok(0);
         }
         if self.answers.is_empty() {
-            for options in &self.options {
+            for server in &self.servers {
                 let (answer, answers) = watch::channel(None);
-                self.askers.spawn(ask_again_and_again(options.clone(), Arc::clone(&self.password), answer));
+                self.askers.spawn(ask_again_and_again(server.clone(), answer));
                 self.answers.push(answers);
             }
         }
@@ -97,27 +97,23 @@ impl Servers {
             self.latest_timeline.clone_from(timeline);
             return Ok(place);
         }
-        let reasons = self.options.iter().zip(answers).map(|(server, answer)| {
+        let reasons = self.servers.iter().zip(answers).map(|(server, answer)| {
             let reason = match answer {
                 None => "no answer yet".to_owned(),
                 Some(Ok(_)) => "a former primary".to_owned(),
                 Some(Err(reason)) => reason,
             };
-            format!("{}:{}: {reason}", server.get_host(), server.get_port())
+            format!("{server}: {reason}")
         });
         let reasons = reasons.collect::<Vec<_>>().join("; ");
         Err(StoreError::Unavailable(format!("no server of the URL accepts writes: {reasons}")))
     }
 }
 
-async fn ask_again_and_again(
-    server: PgConnectOptions,
-    password: Arc<Password>,
-    answers: watch::Sender<Option<Answer>>,
-) {
+async fn ask_again_and_again(server: Server, answers: watch::Sender<Option<Answer>>) {
     let mut connection = None;
     loop {
-        let answer = match timeout(ANSWER, ask(&password.on(&server), &mut connection)).await {
+        let answer = match timeout(ANSWER, ask(&server, &mut connection)).await {
             Ok(Ok(Some(timeline))) => Ok(timeline),
             Ok(Ok(None)) => Err("read-only".to_owned()),
             Ok(Err(error)) => Err(error.to_string()),
@@ -129,7 +125,7 @@ async fn ask_again_and_again(
 }
 
 /// Over the connection that was kept, or over a new one.
-async fn ask(server: &PgConnectOptions, kept: &mut Option<PgConnection>) -> Result<Option<String>, sqlx::Error> {
+async fn ask(server: &Server, kept: &mut Option<PgConnection>) -> Result<Option<String>, sqlx::Error> {
     if let Some(mut connection) = kept.take()
         && let Ok(timeline) = timeline(&mut connection).await
     {

@@ -1,6 +1,6 @@
 //! What every connection to Postgres is set up with, and the ones outside of the pools.
 
-use std::time::Duration;
+use std::sync::Arc;
 
 use sqlx::{
     AssertSqlSafe, ConnectOptions, Connection, PgConnection, PgPool, Row,
@@ -8,25 +8,45 @@ use sqlx::{
 };
 use tokio::time::timeout;
 
-use super::socket;
+use super::{
+    settings::Settings,
+    transport::{Relay, Server},
+};
 use crate::{config::PostgresConfig, error::StoreError};
 
-/// A gateway that fell off the network in a transaction holds partition locks until then.
-const IDLE_IN_TRANSACTION: Duration = Duration::from_secs(30);
+/// The source of connections that may write to one server.
+pub(super) struct Sessions {
+    relay: Relay,
+    setup_sql: String,
+}
 
-/// The gateway's few sessions are meant to be idle for long, whatever the role's limit for forgotten
-/// ones. Not SET, which is an error before PostgreSQL 14, where there is no such limit.
-const STAY_IDLE: &str = "SELECT set_config('idle_session_timeout', '0', false) \
-     WHERE current_setting('idle_session_timeout', true) <> '0'";
+impl Sessions {
+    pub(super) fn new(config: &PostgresConfig, server: &Server) -> Result<Sessions, StoreError> {
+        let settings = Arc::new(Settings::new(config));
+        Ok(Sessions { setup_sql: settings.session_sql("pgqueue-gateway"), relay: server.relay(Some(settings))? })
+    }
+
+    pub(super) fn options(&self) -> &PgConnectOptions {
+        self.relay.options()
+    }
+
+    /// Runs once on each new connection, before its first use.
+    pub(super) async fn set_up(&self, connection: &mut PgConnection) -> Result<(), sqlx::Error> {
+        sqlx::raw_sql(AssertSqlSafe(self.setup_sql.as_str())).execute(&mut *connection).await?;
+        if is_read_only(connection).await? {
+            let reason = "the server is read-only: it is a standby, or default_transaction_read_only is on";
+            return Err(sqlx::Error::Io(std::io::Error::other(reason)));
+        }
+        Ok(())
+    }
+}
 
 /// A connection outside the pool, set up alike.
-pub(super) async fn connect_alone(
-    config: &PostgresConfig,
-    server: &PgConnectOptions,
-) -> Result<PgConnection, StoreError> {
+pub(super) async fn connect_alone(config: &PostgresConfig, server: &Server) -> Result<PgConnection, StoreError> {
     let connecting = async {
-        let mut connection = server.connect().await?;
-        match set_up(&mut connection, server.get_port(), &session_setup(config)).await {
+        let sessions = Sessions::new(config, server)?;
+        let mut connection = sessions.options().connect().await?;
+        match sessions.set_up(&mut connection).await {
             Ok(()) => Ok(connection),
             Err(error) => {
                 let _ = connection.close().await; // the first error is the one to tell
@@ -40,43 +60,22 @@ pub(super) async fn connect_alone(
 }
 
 /// One connection for LISTEN.
-pub(super) fn for_listening(config: &PostgresConfig, server: PgConnectOptions) -> PgPool {
-    let port = server.get_port();
-    PgPoolOptions::new()
+pub(super) fn for_listening(config: &PostgresConfig, server: &Server) -> Result<PgPool, StoreError> {
+    let relay = server.relay(None)?;
+    let options = relay.options().clone();
+    let setup: Arc<str> = Settings::new(config).session_sql("pgqueue-gateway listening").into();
+    Ok(PgPoolOptions::new()
         .max_connections(1)
         .max_lifetime(None)
         .idle_timeout(None)
         .acquire_timeout(config.acquire_timeout)
         .after_connect(move |connection, _| {
-            Box::pin(async move {
-                socket::set_options(port);
-                let setup = format!("SET application_name = 'pgqueue-gateway listening'; {STAY_IDLE}");
-                sqlx::raw_sql(AssertSqlSafe(setup)).execute(connection).await.map(drop)
-            })
+            // The pool owns the relay through this closure.
+            let _relay = &relay;
+            let setup = AssertSqlSafe(Arc::clone(&setup));
+            Box::pin(async move { sqlx::raw_sql(setup).execute(connection).await.map(drop) })
         })
-        .connect_lazy_with(server)
-}
-
-/// SET instead of start-up parameters (B103). Generic plans: planning over many time partitions
-/// costs more than running (storage.md D5). Read committed: who has waited for a lock must see what its
-/// last holder has committed. No just-in-time compilation: a generic plan over many
-/// time partitions looks costly, and compiling it takes a second where running takes milliseconds. Strings as the standard has
-/// them: the gateway's patterns and texts have backslashes.
-pub(super) fn session_setup(config: &PostgresConfig) -> String {
-    format!(
-        "SET application_name = 'pgqueue-gateway'; \
-         SET plan_cache_mode = force_generic_plan; \
-         SET default_transaction_isolation = 'read committed'; \
-         SET jit = off; \
-         SET standard_conforming_strings = on; \
-         {}; \
-         SET idle_in_transaction_session_timeout = {}; \
-         {STAY_IDLE}; \
-         SELECT set_config('synchronous_commit', 'on', false) \
-          WHERE current_setting('synchronous_commit') = 'off'",
-        time_outs(config),
-        IDLE_IN_TRANSACTION.as_millis(),
-    )
+        .connect_lazy_with(options))
 }
 
 /// Of the gateway's sessions. Whoever has set others gives these back: behind a pooler the session outlives the
@@ -84,16 +83,6 @@ pub(super) fn session_setup(config: &PostgresConfig) -> String {
 pub(crate) fn time_outs(config: &PostgresConfig) -> String {
     let (statement, lock) = (config.statement_timeout.as_millis(), config.lock_timeout.as_millis());
     format!("SET statement_timeout = {statement}; SET lock_timeout = {lock}")
-}
-
-pub(super) async fn set_up(connection: &mut PgConnection, port: u16, setup: &str) -> Result<(), sqlx::Error> {
-    socket::set_options(port);
-    sqlx::raw_sql(AssertSqlSafe(setup)).execute(&mut *connection).await?;
-    if is_read_only(connection).await? {
-        let reason = "the server is read-only (a standby?)";
-        return Err(sqlx::Error::Io(std::io::Error::other(reason)));
-    }
-    Ok(())
 }
 
 pub(super) async fn is_read_only(connection: &mut PgConnection) -> Result<bool, sqlx::Error> {

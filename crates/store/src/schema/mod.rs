@@ -6,6 +6,7 @@ mod handle;
 mod interval;
 mod migrate;
 mod replica_identity;
+mod server_warnings;
 mod time_partitions;
 mod usage;
 

@@ -33,6 +33,7 @@ mod replication;
 mod retention;
 mod segments;
 mod server;
+mod server_settings;
 mod slots;
 mod standby;
 mod tail;

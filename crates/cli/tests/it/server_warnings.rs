@@ -1,0 +1,36 @@
+//! `check` warns about settings that the gateway cannot override.
+
+use testkit::TestDatabase;
+
+use crate::commands::{gateway, text};
+
+fn warnings(url: &str) -> String {
+    let output = gateway(&["check", "--database-url", url]).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    text(&output.stdout).split_inclusive('\n').filter(|line| line.starts_with("warning")).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_names_each_unsafe_setting_without_superuser_rights() {
+    let database = TestDatabase::on_private_server_with(&[("fsync", "off"), ("full_page_writes", "on")]).await;
+    let before = warnings(database.url());
+    assert!(before.contains("fsync is off") && before.lines().count() == 1, "{before}");
+    let changes = "CREATE ROLE reader LOGIN PASSWORD 'secret' IN ROLE pg_read_all_data; \
+        ALTER ROLE reader SET session_replication_role = replica; \
+        ALTER ROLE reader SET temp_file_limit = '1MB'; \
+        ALTER TABLE queue.metadata_queue_message DISABLE TRIGGER USER; \
+        CREATE UNLOGGED TABLE public.archive PARTITION OF queue.metadata_queue_message \
+            FOR VALUES FROM ('2001-01-01') TO ('2001-01-02'); \
+        CREATE UNLOGGED TABLE queue.unrelated ()";
+    sqlx::raw_sql(changes).execute(&mut database.connection().await).await.unwrap();
+    let after = warnings(&database.url_as("reader"));
+    for expected in [
+        "session_replication_role is replica",
+        "temp_file_limit is 1MB",
+        "ALTER TABLE archive SET LOGGED",
+        "ALTER TABLE queue.metadata_queue_message ENABLE TRIGGER",
+    ] {
+        assert!(after.contains(expected), "{expected}: {after}");
+    }
+    assert!(!after.contains("unrelated"), "{after}");
+}

@@ -1,0 +1,32 @@
+//! Connection strings, read the way libpq reads them. docs/postgres.md lists the differences.
+//! <https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-CONNSTRING>
+
+mod keywords;
+mod parameters;
+mod password_file;
+mod security;
+mod service_file;
+mod syntax;
+mod target;
+#[cfg(test)]
+mod tests;
+
+pub(super) use security::{AuthMethod, BindingPolicy, SslMode, TlsOptions};
+pub(super) use target::{Address, SocketOptions, Target};
+
+use crate::error::StoreError;
+
+/// Returns one target for each host, in order; at least one.
+///
+/// # Errors
+/// [`StoreError::InvalidConfig`]. The message never quotes the string, which may contain a password.
+pub(super) fn targets(text: &str) -> Result<Vec<Target>, StoreError> {
+    parameters::Parameters::resolve(text, &|name| std::env::var(name).ok())
+        .and_then(|parameters| Target::all(&parameters))
+        .map_err(|reason| StoreError::InvalidConfig(format!("database URL: {reason}")))
+}
+
+/// Whether the string itself contains a password.
+pub(super) fn has_password(text: &str) -> bool {
+    syntax::parse(text).is_ok_and(|pairs| pairs.iter().any(|(name, _)| name == "password"))
+}

@@ -1,0 +1,36 @@
+-- Warnings about settings, and about the relations in schema $1 whose names start with $2. Locks none of those relations.
+WITH RECURSIVE relation AS (
+    SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+     WHERE n.nspname = $1 AND starts_with(c.relname, $2) AND c.relkind IN ('r', 'p', 'S')
+    UNION
+    SELECT i.inhrelid FROM pg_inherits i JOIN relation r ON r.oid = i.inhparent
+)
+SELECT format('%s is %s: %s; set it to %s', name, current_setting(name), consequence, remedy)
+  FROM (VALUES
+    ('fsync', 'off', 'on', 'a power failure or operating system crash can lose acknowledged records'),
+    ('full_page_writes', 'off', 'on', 'a power failure can corrupt tables unless the storage writes whole pages atomically'),
+    ('session_replication_role', 'replica', 'origin',
+     'triggers and foreign keys are skipped, so offsets can be reused and SQL sends can be left undelivered'),
+    ('zero_damaged_pages', 'on', 'off', 'records on a damaged page are silently skipped'),
+    ('ignore_checksum_failure', 'on', 'off', 'corrupt records can be delivered'),
+    ('autovacuum', 'off', 'on', 'deleted rows accumulate and slow down reads and writes'),
+    ('track_counts', 'off', 'on', 'autovacuum does not run')
+  ) AS s(name, unsafe, remedy, consequence)
+ WHERE current_setting(name, true) = unsafe
+UNION ALL
+SELECT format('temp_file_limit is %s: large transactions, compaction and index builds can fail; set it to 1GB or more',
+              current_setting(name))
+  FROM pg_settings WHERE CASE WHEN name = 'temp_file_limit' THEN setting::bigint BETWEEN 0 AND 1024 * 1024 - 1 END
+UNION ALL
+SELECT format('synchronous_standby_names is %L but no standby is connected: every write waits; start a standby or clear the setting',
+              current_setting('synchronous_standby_names'))
+ WHERE current_setting('synchronous_standby_names') <> '' AND NOT EXISTS (SELECT FROM pg_stat_replication)
+UNION ALL
+SELECT format('%1$s is unlogged: a crash or failover resets it; run ALTER %2$s %1$s SET LOGGED',
+              c.oid::regclass, CASE c.relkind WHEN 'S' THEN 'SEQUENCE' ELSE 'TABLE' END)
+  FROM pg_class c JOIN relation USING (oid) WHERE c.relpersistence = 'u'
+UNION ALL
+SELECT format('trigger %1$I on %2$s is disabled, and the gateway depends on it; run ALTER TABLE %2$s ENABLE TRIGGER %1$I',
+              t.tgname, t.tgrelid::regclass)
+  FROM pg_trigger t JOIN relation r ON r.oid = t.tgrelid JOIN pg_proc p ON p.oid = t.tgfoid
+ WHERE t.tgenabled IN ('D', 'R') AND starts_with(p.proname, $2)
