@@ -89,17 +89,24 @@ pub(super) fn load_roots(context: &mut SslContextBuilder, options: &TlsOptions) 
             }
             _ => return Ok(Roots::None),
         };
+    let only_authorities = roots == Roots::System || certificates.iter().all(is_authority);
     for certificate in certificates {
         context.cert_store_mut().add_cert(certificate)?;
     }
     // A chain may end at a trusted intermediate CA, unless that CA itself must be checked for revocation.
     let flags = match load_crls(context, options, roots)? {
         true => X509VerifyFlags::CRL_CHECK | X509VerifyFlags::CRL_CHECK_ALL,
-        false => X509VerifyFlags::PARTIAL_CHAIN,
+        false if only_authorities => X509VerifyFlags::PARTIAL_CHAIN,
+        false => X509VerifyFlags::empty(),
     };
     context.cert_store_mut().set_flags(flags)?;
     context.set_verify(SslVerifyMode::PEER);
     Ok(roots)
+}
+
+fn is_authority(certificate: &X509) -> bool {
+    let der = certificate.to_der().unwrap_or_default();
+    x509_parser::parse_x509_certificate(&der).is_ok_and(|(_, parsed)| parsed.is_ca())
 }
 
 /// Returns whether any revocation list is configured.

@@ -68,11 +68,6 @@ fn untrusted(reason: &str, roots: Roots) -> String {
 
 fn inspect(ssl: &SslRef, target: &Target, roots: Roots) -> Result<Option<Vec<u8>>, String> {
     let certificate = ssl.peer_certificate().ok_or("the server sent no certificate")?;
-    // A partial chain must still end at a CA, unless the certificate is self-signed.
-    let self_issued = certificate.issuer_name().try_cmp(certificate.subject_name()).is_ok_and(|order| order.is_eq());
-    if roots != Roots::None && !self_issued && ssl.verified_chain().is_none_or(|chain| chain.len() < 2) {
-        return Err(untrusted("its issuer is unknown", roots));
-    }
     // Anyone can obtain a certificate from a public CA, so it proves nothing without the name.
     if target.tls.mode == SslMode::VerifyFull || roots == Roots::System {
         host_name::verify(&certificate, &target.host)?;
