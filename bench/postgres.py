@@ -129,10 +129,10 @@ class Postgres:
             time.sleep(0.2)
 
     def statements(self, database):
-        """Statements that clients of this database have sent so far."""
+        """Statements that clients of this database have sent so far, without the gateway's per-transaction settings."""
         return int(self.number("postgres", f"""
             SELECT coalesce(sum(calls), 0) FROM pg_stat_statements s JOIN pg_database d ON d.oid = s.dbid
-            WHERE d.datname = '{database}'"""))
+            WHERE d.datname = '{database}' AND query NOT LIKE 'SELECT WHERE set_config(%'"""))
 
     def commits(self, database):
         return int(self.number("postgres", f"SELECT xact_commit FROM pg_stat_database WHERE datname = '{database}'"))

@@ -105,8 +105,9 @@ async fn count(connection: &mut PgConnection) -> Statements {
     sqlx::query("SELECT pg_stat_statements_reset()").execute(&mut *connection).await.unwrap();
     let start = Instant::now();
     sleep(COUNTED).await;
-    let sql =
-        "SELECT query, calls FROM pg_stat_statements WHERE query NOT LIKE '%pg_stat_statements%' ORDER BY calls DESC";
+    // The settings of a transaction share the round trip of its first statement.
+    let sql = "SELECT query, calls FROM pg_stat_statements WHERE query NOT LIKE '%pg_stat_statements%' \
+         AND query NOT LIKE 'SELECT WHERE set_config(%' ORDER BY calls DESC";
     let calls = sqlx::query_as(sql).fetch_all(connection).await.unwrap();
     Statements { calls, seconds: start.elapsed().as_secs_f64() }
 }
