@@ -74,6 +74,8 @@ pub(crate) const ALL: &[ConfigDef] = configs! {
         Enforced("Newest records of the topic that stay; 0: all.");
     "pgqueue.max_total_payload_bytes", Long, "0", None, Integer(0, i64::MAX),
         Enforced("Bytes of the topic's newest payloads that stay; 0: all.");
+    "pgqueue.partitioner", String, "crc32", None, OneOf(&["crc32", "murmur2"]),
+        Enforced("Hash that maps a key to a partition in the SQL send functions. crc32 matches librdkafka and pgQueue clients; murmur2 matches the Java client.");
     "pgqueue.storage.format", String, "rows", None, OneOf(&["batches", "rows"]),
         Enforced("rows: a row for each record, for SQL, pgQueue's clients and Kafka's. batches: the record batches as they were sent, several times as fast to write, for Kafka's clients. Holds for what is written from then on.");
     "preallocate", Boolean, "false", Some("log.preallocate"), Boolean, NO_FILES;

@@ -33,6 +33,7 @@ mod metrics;
 mod notify;
 mod ordering;
 mod outbox;
+mod partitioner;
 mod password;
 mod racks;
 mod records;

@@ -22,6 +22,8 @@ mod nodes;
 mod obstacles;
 mod offsets;
 mod outbox;
+mod outbox_arguments;
+mod outbox_order;
 mod pgqueue;
 mod pool;
 mod producers;

@@ -7,7 +7,7 @@ use testkit::TestDatabase;
 use crate::{ADVISORY_LOCKS, number, run, texts};
 
 pub const DATAHUB_MADE: &str = include_str!("sql/datahub_made.sql");
-pub const SCRIPTS: [&str; 36] = [
+pub const SCRIPTS: [&str; 37] = [
     "V001__pgqueue.sql",
     "V002__gateway.sql",
     "V003__groups.sql",
@@ -28,6 +28,7 @@ pub const SCRIPTS: [&str; 36] = [
     "V018__content_type.sql",
     "V019__delegation_tokens.sql",
     "V020__waiting_offsets.sql",
+    "V022__outbox_order.sql",
     "R__functions.sql",
     "R__kafka_segments.sql",
     "R__kafka_transactions.sql",

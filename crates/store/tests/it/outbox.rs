@@ -13,15 +13,15 @@ use crate::{
     run, texts,
 };
 
-async fn send(sql: &mut PgConnection, partition: i32, value: &str) {
+pub async fn send(sql: &mut PgConnection, partition: i32, value: &str) {
     run(sql, &format!("SELECT queue.metadata_queue_send('log', 'key', '{value}', partition => {partition})")).await;
 }
 
-async fn empty(log: &Log) {
+pub async fn empty(log: &Log) {
     while !log.store.log.append_sent().await.unwrap().is_empty() {}
 }
 
-async fn left(sql: &mut PgConnection) -> i64 {
+pub async fn left(sql: &mut PgConnection) -> i64 {
     let rows = "SELECT (SELECT count(*) FROM queue.metadata_queue_kafka_outbox) \
         + (SELECT count(*) FROM queue.metadata_queue_kafka_outbox_commit)";
     number(sql, rows).await

@@ -55,7 +55,7 @@ static PGQUEUE_DATAHUB: Script = script!("V001__pgqueue.datahub.sql");
 pub(super) static FIRST: [&Script; 2] = [&PGQUEUE_LEAN, &PGQUEUE_DATAHUB];
 
 /// Applied once each, in this order, after the pgQueue tables are there.
-pub(super) static VERSIONED: [Script; 19] = [
+pub(super) static VERSIONED: [Script; 20] = [
     script!("V002__gateway.sql"),
     script!("V003__groups.sql"),
     script!("V004__kafka_partition_lease.sql"),
@@ -75,6 +75,7 @@ pub(super) static VERSIONED: [Script; 19] = [
     script!("V018__content_type.sql"),
     script!("V019__delegation_tokens.sql"),
     script!("V020__waiting_offsets.sql"),
+    script!("V022__outbox_order.sql"),
 ];
 
 /// Applied after those, again whenever their text changes.
