@@ -18,6 +18,10 @@ AS $$
 DECLARE
     message record;
 BEGIN
+    IF TG_RELID <> '__SCHEMA__.__PREFIX___message_group_lease'::regclass OR TG_OP <> 'INSERT' THEN
+        RAISE EXCEPTION 'trigger % on table % calls a function that is reserved for INSERT on __PREFIX___message_group_lease',
+            TG_NAME, TG_RELID::regclass USING ERRCODE = 'insufficient_privilege';
+    END IF;
     -- Almost every group of pgQueue's is unknown to Kafka.
     IF NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_partition_lease p
                    WHERE p.consumer_group = NEW.consumer_group)
@@ -68,6 +72,10 @@ AS $$
 DECLARE
     present bigint;
 BEGIN
+    IF TG_RELID <> '__SCHEMA__.__PREFIX___consumer_offset'::regclass OR TG_OP <> 'INSERT' THEN
+        RAISE EXCEPTION 'trigger % on table % calls a function that is reserved for INSERT on __PREFIX___consumer_offset',
+            TG_NAME, TG_RELID::regclass USING ERRCODE = 'insufficient_privilege';
+    END IF;
     IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_partition_lease p
                WHERE p.consumer_group = NEW.consumer_group AND p.topic_id = NEW.topic_id
                  AND p.partition_id = NEW.partition_id) THEN

@@ -27,7 +27,11 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
     let warnings = store.schema.server_warnings().await;
     let warnings = warnings.unwrap_or_else(|error| vec![format!("cannot check the server's settings: {error}")]);
     lines.extend(warnings.iter().map(|warning| format!("warning     {warning}")));
-    let is_usable = status.missing.is_empty();
+    let drift = store.schema.find_drift().await.map_err(Failure::failed)?;
+    lines.extend(drift.iter().map(|drift| {
+        format!("{:<12}{}: run migrate", if drift.is_unsafe { "unsafe" } else { "warning" }, drift.description)
+    }));
+    let is_usable = status.missing.is_empty() && !drift.iter().any(|drift| drift.is_unsafe);
     if is_usable {
         let differences = declared_topics::differences(&declared, &store.catalog).await.map_err(Failure::failed)?;
         lines.extend(differences.iter().map(|difference| format!("declared    {difference}")));

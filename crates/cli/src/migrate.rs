@@ -1,6 +1,6 @@
 //! `migrate`: brings the schema up to date and ends.
 
-use store::{PostgresConfig, Store, StoreConfig};
+use store::{DriftReport, PostgresConfig, Store, StoreConfig};
 
 use crate::{failure::Failure, output};
 
@@ -15,8 +15,17 @@ pub(crate) async fn run(postgres: PostgresConfig) -> Result<(), Failure> {
     if !report.indexes_complete {
         lines.push("an index is still to be built: run this again, or serve without --no-migrate".to_owned());
     }
+    let DriftReport { repaired, remaining } = report.drift;
+    lines.extend(repaired.iter().map(|drift| format!("repaired: {}", drift.description)));
+    lines.extend(remaining.iter().map(|drift| {
+        format!("not repaired: {}; run as the object's owner or the grantor: {}", drift.description, drift.repair)
+    }));
     store.close().await;
-    output::print(&lines)
+    output::print(&lines)?;
+    if remaining.iter().any(|drift| drift.is_unsafe) {
+        return Err(Failure::failed("some unsafe privileges or triggers could not be repaired"));
+    }
+    Ok(())
 }
 
 /// A store without a server.

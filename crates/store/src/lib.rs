@@ -46,8 +46,8 @@ pub use partition::PartitionKey;
 pub use record::{PayloadCompression, STORAGE_FORMAT, StorageFormat};
 pub use retention::{Abandoned, ExpiredRecords, Removed, Retention};
 pub use schema::{
-    MigrateReport, OldestSnapshot, PartitionInterval, PartitionManager, Schema, SchemaProfile, SchemaStatus,
-    TableUsage, TimeCoverage, TimePartitions, Usage,
+    Drift, DriftReport, MigrateReport, OldestSnapshot, PartitionInterval, PartitionManager, Schema, SchemaProfile,
+    SchemaStatus, TableUsage, TimeCoverage, TimePartitions, Usage,
 };
 pub use security::{Acl, DelegationToken, ScramChange, ScramCredential, ScramLookup, Security};
 pub use store::Store;

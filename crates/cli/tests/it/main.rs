@@ -13,6 +13,7 @@ mod commands;
 mod connection_strings;
 mod cut_off;
 mod disk_full;
+mod drift;
 mod half_open;
 mod history;
 mod link;

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use store::StoreError;
+use store::{Drift, StoreError};
 use tracing::{info, warn};
 
 use crate::{
@@ -26,13 +26,25 @@ pub(crate) async fn prepare(shared: &Shared) -> Result<(), StoreError> {
 /// Brings the schema up, or only looks at it with `--no-migrate`.
 async fn prepare_schema(shared: &Shared) -> Result<(), StoreError> {
     if shared.config.no_migrate {
-        return shared.store.schema.schema_status().await?.require();
+        shared.store.schema.schema_status().await?.require()?;
+        warn_about_drift(&shared.store.schema.find_drift().await?);
+        return Ok(());
     }
     let report = shared.store.schema.migrate().await?;
     if !report.applied.is_empty() {
         info!(scripts = report.applied.join(", "), "schema brought up to date");
     }
+    for drift in &report.drift.repaired {
+        warn!(drift = drift.description, statement = drift.repair, "repaired schema drift");
+    }
+    warn_about_drift(&report.drift.remaining);
     Ok(())
+}
+
+fn warn_about_drift(found: &[Drift]) {
+    for drift in found {
+        warn!(drift = drift.description, "found schema drift; run migrate as the object's owner");
+    }
 }
 
 /// The same until it has worked.

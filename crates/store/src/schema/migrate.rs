@@ -4,12 +4,15 @@
 //! that was applied. One gateway at a time migrates; one that finds everything in place changes
 //! nothing and takes no lock, so that a plain start never runs DDL against others' traffic (B104).
 
+mod declared;
 mod deferred;
+mod drift;
 mod lock;
 mod script;
 mod server;
 mod status;
 
+pub use drift::{Drift, DriftReport};
 pub use script::SchemaProfile;
 pub use status::SchemaStatus;
 
@@ -30,6 +33,7 @@ use status::Facts;
 pub struct MigrateReport {
     /// Names of the scripts that were applied now.
     pub applied: Vec<String>,
+    pub drift: DriftReport,
     pub time_partitions: TimePartitions,
     /// `false`: an index is still to be built, because somebody's long transaction was in the way.
     /// Everything works without, some of it slowly; call [`Schema::build_indexes`] until it is there.
@@ -37,7 +41,7 @@ pub struct MigrateReport {
 }
 
 impl Schema {
-    /// Applies what is missing, makes the time partitions and builds the indexes. Harmless to
+    /// Applies what is missing, repairs drift, makes the time partitions and builds the indexes. Harmless to
     /// repeat, to interrupt and to run on several gateways at once.
     ///
     /// # Errors
@@ -65,6 +69,14 @@ impl Schema {
         status.missing.extend(server::hidden_rows(&mut connection, tables).await?);
         status.notes.extend(server::too_few_locks(&mut connection, tables, most).await?);
         Ok(status)
+    }
+
+    /// Privileges and triggers that differ from the migration scripts. [`Schema::migrate`] repairs them.
+    ///
+    /// # Errors
+    /// Only if the database cannot be queried.
+    pub async fn find_drift(&self) -> Result<Vec<Drift>, StoreError> {
+        drift::find(&mut *self.db.acquire_for_reads().await?, self.db.tables()).await
     }
 
     /// Builds what [`MigrateReport::indexes_complete`] says is missing. `true`: all is built.
@@ -101,9 +113,10 @@ impl Schema {
             lock.release().await;
             outcome?;
         }
+        let drift = drift::repair(&self.db, connection).await?;
         let time_partitions = self.ensure_time_partitions_on(connection).await?;
         let indexes_complete = self.build_indexes().await?;
-        Ok(MigrateReport { applied, time_partitions, indexes_complete })
+        Ok(MigrateReport { applied, drift, time_partitions, indexes_complete })
     }
 }
 

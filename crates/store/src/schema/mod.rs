@@ -12,6 +12,6 @@ mod usage;
 
 pub use handle::Schema;
 pub use interval::PartitionInterval;
-pub use migrate::{MigrateReport, SchemaProfile, SchemaStatus};
+pub use migrate::{Drift, DriftReport, MigrateReport, SchemaProfile, SchemaStatus};
 pub use time_partitions::{PartitionManager, TimePartitions};
 pub use usage::{OldestSnapshot, TableUsage, TimeCoverage, Usage};

@@ -26,6 +26,7 @@ mod outbox_arguments;
 mod outbox_order;
 mod pgqueue;
 mod pool;
+mod privileges;
 mod producers;
 mod read;
 mod records;

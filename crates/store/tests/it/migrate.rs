@@ -7,7 +7,7 @@ use testkit::TestDatabase;
 use crate::{ADVISORY_LOCKS, number, run, texts};
 
 pub const DATAHUB_MADE: &str = include_str!("sql/datahub_made.sql");
-pub const SCRIPTS: [&str; 37] = [
+pub const SCRIPTS: [&str; 38] = [
     "V001__pgqueue.sql",
     "V002__gateway.sql",
     "V003__groups.sql",
@@ -45,6 +45,7 @@ pub const SCRIPTS: [&str; 37] = [
     "R__kafka_retention.sql",
     "R__records.sql",
     "R__outbox.sql",
+    "R__privileges.sql",
 ];
 
 pub async fn datahub_made() -> (TestDatabase, PgConnection) {

@@ -79,7 +79,7 @@ pub(super) static VERSIONED: [Script; 20] = [
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 16] = [
+pub(super) static REPEATABLE: [Script; 17] = [
     script!("R__functions.sql"),
     script!("R__kafka_segments.sql"),
     script!("R__kafka_transactions.sql"),
@@ -96,6 +96,7 @@ pub(super) static REPEATABLE: [Script; 16] = [
     script!("R__kafka_retention.sql"),
     script!("R__records.sql"),
     script!("R__outbox.sql"),
+    script!("R__privileges.sql"),
 ];
 
 /// Of the texts of [`REPEATABLE`], raised with each change, by which gateways of two versions at one database know whose are newer.

@@ -121,6 +121,11 @@ impl Facts {
         Ok(pending)
     }
 
+    /// Whether all of this gateway's scripts are applied, and none of a newer gateway.
+    pub(super) fn is_this_version(&self) -> bool {
+        self.newer_scripts().is_empty() && self.pending(SchemaProfile::Lean).is_ok_and(|scripts| scripts.is_empty())
+    }
+
     /// What no migration can mend.
     fn obstacle(&self) -> Option<String> {
         if self.server_version_num < OLDEST_SERVER {

@@ -1,0 +1,52 @@
+-- ($1 the objects of declared.rs, $2 the message table, $3 tables that hold secrets) -> description, is_unsafe, repair
+WITH functions AS (
+    SELECT d.*, p.oid, p.proowner, p.prosecdef, p.proconfig, p.prorettype = 'trigger'::regtype AS is_trigger,
+           coalesce(p.proacl, acldefault('f', p.proowner)) AS acl
+      FROM jsonb_to_recordset($1::jsonb->'functions')
+           AS d(signature text, is_definer boolean, allows_public boolean, search_path text)
+      JOIN pg_proc p ON p.oid = to_regprocedure(d.signature)
+), triggers AS (
+    SELECT d.*, t.oid, t.tgenabled,
+           format('ALTER TABLE %s ENABLE %s TRIGGER %I', d.relation, CASE WHEN d.is_always THEN 'ALWAYS' END, d.name) AS enable
+      FROM jsonb_to_recordset($1::jsonb->'triggers') AS d(name name, relation text, definition text, is_always boolean)
+      LEFT JOIN pg_trigger t ON t.tgrelid = to_regclass(d.relation) AND t.tgname = d.name
+)
+SELECT format('PUBLIC can execute function %s, which runs with its owner''s privileges', f.signature) AS description,
+       true AS is_unsafe, format('REVOKE EXECUTE ON FUNCTION %s FROM PUBLIC', f.signature) AS repair
+  FROM functions f, aclexplode(f.acl) a WHERE NOT f.allows_public AND a.grantee = 0
+UNION
+-- Firing a trigger needs no privilege. EXECUTE only lets a role attach the function to a table.
+SELECT format('role %s has an unnecessary EXECUTE privilege on trigger function %s', a.grantee::regrole, f.signature),
+       false, format('REVOKE EXECUTE ON FUNCTION %s FROM %s CASCADE', f.signature, a.grantee::regrole)
+  FROM functions f, aclexplode(f.acl) a
+ WHERE f.is_definer AND f.is_trigger
+   AND a.grantee NOT IN (0, f.proowner, (SELECT c.relowner FROM pg_class c WHERE c.oid = to_regclass($2)))
+UNION
+SELECT format('function %s is not SECURITY %s', f.signature, expected.mode),
+       true, format('ALTER FUNCTION %s SECURITY %s', f.signature, expected.mode)
+  FROM functions f, LATERAL (SELECT CASE WHEN f.is_definer THEN 'DEFINER' ELSE 'INVOKER' END) expected(mode)
+ WHERE f.prosecdef <> f.is_definer
+UNION
+SELECT format('function %s does not set search_path to %s', f.signature, f.search_path),
+       true, format('ALTER FUNCTION %s SET search_path = %s', f.signature, f.search_path)
+  FROM functions f WHERE f.search_path IS NOT NULL AND 'search_path=' || f.search_path <> ALL (coalesce(f.proconfig, '{}'))
+UNION
+SELECT format('trigger %s on %s is missing', t.name, t.relation), true, t.definition || '; ' || t.enable
+  FROM triggers t WHERE t.oid IS NULL
+UNION
+SELECT format('trigger %s on %s is disabled%s', t.name, t.relation,
+              CASE t.tgenabled WHEN 'O' THEN ' in replica sessions' WHEN 'R' THEN ' in ordinary sessions' END), true, t.enable
+  FROM triggers t WHERE t.tgenabled IN ('D', 'R') OR (t.tgenabled = 'O' AND t.is_always)
+UNION
+-- Not unsafe, because the function rejects the call; and the table may belong to another role.
+SELECT format('trigger %I on %s calls the internal function %s', t.tgname, t.tgrelid::regclass, f.signature),
+       false, format('DROP TRIGGER IF EXISTS %I ON %s.%I', t.tgname, c.relnamespace::regnamespace, c.relname)
+  FROM functions f JOIN pg_trigger t ON t.tgfoid = f.oid JOIN pg_class c ON c.oid = t.tgrelid
+ WHERE f.is_definer AND t.tgparentid = 0 AND NOT EXISTS (SELECT FROM triggers own WHERE own.oid = t.oid)
+UNION
+SELECT format('PUBLIC has %s privileges on table %s', string_agg(DISTINCT a.privilege_type, ', '), d.name),
+       true, format('REVOKE %s ON %s FROM PUBLIC', string_agg(DISTINCT a.privilege_type, ', '), d.name)
+  FROM jsonb_array_elements_text($1::jsonb->'tables') d(name) JOIN pg_class c ON c.oid = to_regclass(d.name), aclexplode(c.relacl) a
+ WHERE a.grantee = 0 AND (a.privilege_type <> 'SELECT' OR d.name = ANY ($3))
+ GROUP BY d.name
+ORDER BY is_unsafe DESC, description

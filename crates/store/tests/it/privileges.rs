@@ -1,0 +1,180 @@
+//! Privileges and their repair. The objects come from the system catalog, so new functions and triggers are covered too.
+
+use sqlx::{AssertSqlSafe, PgConnection};
+use store::{SchemaProfile, Store, StoreConfig};
+use testkit::TestDatabase;
+
+use crate::{migrate::migrate, number, records::Log, run, texts};
+
+const FUNCTIONS: &str = "pg_proc WHERE pronamespace = 'queue'::regnamespace";
+const TRIGGERS: &str = "pg_trigger WHERE NOT tgisinternal AND tgparentid = 0";
+
+async fn create_role(sql: &mut PgConnection) -> String {
+    let role = format!("role_{}", uuid::Uuid::new_v4().simple());
+    run(sql, &format!("CREATE ROLE {role} LOGIN PASSWORD 'secret'; GRANT USAGE ON SCHEMA queue TO {role}")).await;
+    role
+}
+
+async fn functions_where(sql: &mut PgConnection, condition: &str) -> Vec<String> {
+    texts(sql, &format!("SELECT oid::regprocedure::text FROM {FUNCTIONS} AND {condition} ORDER BY 1")).await
+}
+
+/// The security attributes of every function, trigger and table.
+async fn attributes(sql: &mut PgConnection) -> Vec<String> {
+    let query = format!(
+        "SELECT concat_ws(' ', oid::regprocedure, prosecdef, ARRAY(SELECT unnest(proconfig) ORDER BY 1), \
+                ARRAY(SELECT unnest(coalesce(proacl, acldefault('f', proowner)))::text ORDER BY 1)) FROM {FUNCTIONS} \
+         UNION SELECT concat_ws(' ', pg_get_triggerdef(oid), tgenabled) FROM {TRIGGERS} \
+         UNION SELECT concat_ws(' ', relname, coalesce(relacl, acldefault('r', relowner))) FROM pg_class \
+                WHERE relnamespace = 'queue'::regnamespace AND relkind IN ('r', 'p') AND NOT relispartition ORDER BY 1"
+    );
+    texts(sql, &query).await
+}
+
+#[tokio::test]
+async fn the_scripts_restrict_every_definer_function() {
+    let database = TestDatabase::empty().await;
+    let mut sql = database.connection().await;
+    let report = migrate(database.store()).await.drift;
+    assert!(report.repaired.is_empty() && report.remaining.is_empty(), "{report:#?}");
+    assert!(functions_where(&mut sql, "prosecdef").await.len() >= 8);
+    for flaw in [
+        "has_function_privilege('public', oid, 'EXECUTE') AND proname <> 'metadata_queue_kafka_detect_recovery'",
+        "'search_path=pg_catalog, pg_temp' <> ALL (coalesce(proconfig, '{}'))",
+    ] {
+        assert_eq!(functions_where(&mut sql, &format!("prosecdef AND {flaw}")).await, [""; 0], "{flaw}");
+    }
+}
+
+#[tokio::test]
+async fn every_definer_trigger_function_rejects_another_table() {
+    let database = TestDatabase::new().await;
+    let mut sql = database.connection().await;
+    let functions = functions_where(&mut sql, "prosecdef AND prorettype = 'trigger'::regtype").await;
+    assert!(functions.len() >= 6);
+    let mut unguarded = Vec::new();
+    for function in functions {
+        // The other table has the name of the real one, and the trigger fires on the real event.
+        let attach = format!(
+            "SELECT format('CREATE TEMP TABLE %1$I (id bigint); INSERT INTO %1$I VALUES (1); \
+                 CREATE TRIGGER other AFTER %2$s ON %1$I FOR EACH %3$s EXECUTE FUNCTION {function}; ' || e.statement, \
+                 c.relname, split_part(e.statement, ' ', 1), CASE t.tgtype & 1 WHEN 1 THEN 'ROW' ELSE 'STATEMENT' END) \
+               FROM pg_trigger t JOIN pg_class c ON c.oid = t.tgrelid \
+               JOIN (VALUES (4, 'INSERT INTO %1$I VALUES (1)'), (8, 'DELETE FROM %1$I'), (16, 'UPDATE %1$I SET id = 1'), \
+                            (32, 'TRUNCATE %1$I')) e(bit, statement) ON t.tgtype & e.bit <> 0 \
+              WHERE t.tgfoid = '{function}'::regprocedure AND t.tgparentid = 0"
+        );
+        let attempts = texts(&mut sql, &attach).await;
+        assert!(!attempts.is_empty(), "{function} has no trigger");
+        for attempt in attempts {
+            let error = sqlx::raw_sql(AssertSqlSafe(format!("BEGIN; {attempt}"))).execute(&mut sql).await.err();
+            run(&mut sql, "ROLLBACK").await;
+            // Only a RAISE counts, not a failure on a missing column.
+            let error = error.and_then(sqlx::Error::into_database_error);
+            let error = error.map(|error| error.downcast::<sqlx::postgres::PgDatabaseError>());
+            if error.is_none_or(|error| error.routine() != Some("exec_stmt_raise")) {
+                unguarded.push(function.clone());
+            }
+        }
+    }
+    assert_eq!(unguarded, [""; 0]);
+}
+
+#[tokio::test]
+async fn drift_of_every_object_is_found_and_repaired() {
+    // DataHub may own apply_retention.
+    let functions = format!("{FUNCTIONS} AND proname <> 'metadata_queue_apply_retention'");
+    let restricted = format!("{functions} AND prosecdef AND NOT has_function_privilege('public', oid, 'EXECUTE')");
+    let with_path = format!("{functions} AND proconfig::text LIKE '%search_path%'");
+    let always = format!("{TRIGGERS} AND tgenabled = 'A'");
+    let tables = "pg_class WHERE relkind = 'r' AND relname LIKE 'metadata_queue_kafka%'";
+    let changes: [(&str, &str); 9] = [
+        ("'GRANT EXECUTE ON FUNCTION %s TO PUBLIC', oid::regprocedure", &restricted),
+        (
+            "'ALTER FUNCTION %s SECURITY %s', oid::regprocedure, (ARRAY['DEFINER', 'INVOKER'])[prosecdef::int + 1]",
+            &functions,
+        ),
+        ("'ALTER FUNCTION %s RESET search_path', oid::regprocedure", &with_path),
+        ("'ALTER FUNCTION %s SET search_path = public', oid::regprocedure", &with_path),
+        ("'ALTER TABLE %s DISABLE TRIGGER %I', tgrelid::regclass, tgname", TRIGGERS),
+        ("'ALTER TABLE %s ENABLE REPLICA TRIGGER %I', tgrelid::regclass, tgname", TRIGGERS),
+        ("'ALTER TABLE %s ENABLE TRIGGER %I', tgrelid::regclass, tgname", &always),
+        ("'DROP TRIGGER %I ON %s', tgname, tgrelid::regclass", TRIGGERS),
+        ("'GRANT INSERT, TRIGGER ON %s TO PUBLIC', oid::regclass", tables),
+    ];
+    for profile in [SchemaProfile::Lean, SchemaProfile::Datahub] {
+        let database = TestDatabase::with_profile(profile).await;
+        let mut sql = database.connection().await;
+        let expected = attributes(&mut sql).await;
+        for (change, objects) in changes {
+            let statements = texts(&mut sql, &format!("SELECT format({change}) FROM {objects}")).await;
+            assert!(!statements.is_empty(), "{change}");
+            run(&mut sql, &statements.join(";")).await;
+            let found = database.store().schema.find_drift().await.unwrap();
+            assert_eq!(migrate(database.store()).await.drift.repaired, found);
+            let repaired = attributes(&mut sql).await;
+            let different: Vec<_> = expected.iter().filter(|object| !repaired.contains(object)).collect();
+            assert!(different.is_empty(), "{change}: {different:#?}");
+            assert_eq!(found.iter().filter(|drift| drift.is_unsafe).count(), statements.len(), "{change}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_repair_keeps_deliberate_grants_and_other_programs_objects() {
+    let database = TestDatabase::new().await;
+    let mut sql = database.connection().await;
+    let role = create_role(&mut sql).await;
+    let deliberate = format!(
+        "GRANT EXECUTE ON FUNCTION queue.metadata_queue_send, queue.metadata_queue_kafka_add_time_partition TO {role};
+         GRANT ALL ON ALL TABLES IN SCHEMA queue TO {role};
+         GRANT ALL ON queue.metadata_queue_message TO PUBLIC;
+         GRANT SELECT ON queue.metadata_queue_kafka_group TO PUBLIC;
+         REVOKE EXECUTE ON FUNCTION queue.metadata_queue_records FROM PUBLIC;
+         CREATE FUNCTION queue.metadata_queue_send(int) RETURNS int LANGUAGE sql SECURITY DEFINER AS 'SELECT 1';
+         CREATE FUNCTION queue.metadata_queue_kafka_audit() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS 'BEGIN END';
+         CREATE TRIGGER audit AFTER DELETE ON queue.metadata_queue_topic EXECUTE FUNCTION queue.metadata_queue_kafka_audit();
+         ALTER TABLE queue.metadata_queue_topic DISABLE TRIGGER audit;
+         CREATE TABLE \"Other; table\" (id bigint)"
+    );
+    run(&mut sql, &deliberate).await;
+    let expected = attributes(&mut sql).await;
+    let function = "queue.metadata_queue_kafka_note_deleted_topic()";
+    let drift = format!(
+        "GRANT EXECUTE ON FUNCTION {function} TO PUBLIC, {role};
+         GRANT SELECT ON queue.metadata_queue_kafka_scram_credential TO PUBLIC;
+         CREATE TRIGGER \"Other; trigger\" AFTER DELETE ON \"Other; table\" FOR EACH ROW EXECUTE FUNCTION {function}"
+    );
+    run(&mut sql, &drift).await;
+
+    let not_owner = Store::connect(StoreConfig::new(database.url_as(&role))).unwrap();
+    let report = migrate(&not_owner).await.drift;
+    assert_eq!((report.repaired.len(), report.remaining.len()), (0, 4), "{report:#?}");
+    not_owner.close().await;
+    assert_eq!(migrate(database.store()).await.drift.repaired, report.remaining);
+    assert_eq!(attributes(&mut sql).await, expected);
+    run(&mut sql, &format!("DROP OWNED BY {role}; DROP ROLE {role}")).await;
+}
+
+#[tokio::test]
+async fn the_upgrade_takes_a_live_topic_off_the_deletion_list() {
+    let database = TestDatabase::new().await;
+    let log = Log::without_writers(&database, 1).await;
+    let mut sql = database.connection().await;
+    let list = "queue.metadata_queue_kafka_deleted_topic";
+    run(&mut sql, &format!("INSERT INTO {list} (topic_id) VALUES ({}), (1000)", log.topic_id)).await;
+    run(&mut sql, "DELETE FROM queue.metadata_queue_kafka_migration WHERE script = 'R__privileges.sql'").await;
+    migrate(database.store()).await;
+    assert_eq!(number(&mut sql, &format!("SELECT min(topic_id) FROM {list}")).await, 1000);
+}
+
+#[tokio::test]
+async fn the_schema_of_a_newer_gateway_is_not_repaired() {
+    let database = TestDatabase::new().await;
+    let mut sql = database.connection().await;
+    run(&mut sql, "INSERT INTO queue.metadata_queue_kafka_migration VALUES ('V_functions_900', '')").await;
+    run(&mut sql, "ALTER FUNCTION queue.metadata_queue_records SECURITY DEFINER").await;
+    let expected = attributes(&mut sql).await;
+    migrate(database.store()).await;
+    assert_eq!(attributes(&mut sql).await, expected);
+}
