@@ -157,6 +157,19 @@ async fn a_repair_keeps_deliberate_grants_and_other_programs_objects() {
 }
 
 #[tokio::test]
+async fn quoted_identifiers_and_a_second_installation_are_not_drift() {
+    let database = TestDatabase::new().await;
+    let quote =
+        "DO $$BEGIN EXECUTE format('ALTER DATABASE %I SET quote_all_identifiers = on', current_database()); END$$";
+    run(&mut database.connection().await, quote).await;
+    let second = database.store_with(|config| config.postgres.table_prefix = "metadata_queue_kafka_two".to_owned());
+    for store in [&second, database.store()] {
+        let report = migrate(store).await.drift;
+        assert!(report.repaired.is_empty() && report.remaining.is_empty(), "{report:#?}");
+    }
+}
+
+#[tokio::test]
 async fn the_upgrade_takes_a_live_topic_off_the_deletion_list() {
     let database = TestDatabase::new().await;
     let log = Log::without_writers(&database, 1).await;

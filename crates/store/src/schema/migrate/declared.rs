@@ -40,7 +40,7 @@ struct Trigger {
 
 impl Declared {
     pub(super) fn from_scripts(tables: &Tables) -> Declared {
-        let mut declared = Declared::default();
+        let mut declared = Declared { tables: vec![tables.kafka_migration.clone()], ..Declared::default() };
         for step in VERSIONED.iter().chain(&REPEATABLE).flat_map(|script| script.steps(tables)) {
             for statement in statements(&step.sql) {
                 declared.apply(&statement, tables);

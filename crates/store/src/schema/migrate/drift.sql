@@ -29,7 +29,9 @@ SELECT format('function %s is not SECURITY %s', f.signature, expected.mode),
 UNION
 SELECT format('function %s does not set search_path to %s', f.signature, f.search_path),
        true, format('ALTER FUNCTION %s SET search_path = %s', f.signature, f.search_path)
-  FROM functions f WHERE f.search_path IS NOT NULL AND 'search_path=' || f.search_path <> ALL (coalesce(f.proconfig, '{}'))
+  FROM functions f WHERE f.search_path IS NOT NULL
+   -- quote_all_identifiers changes how the setting is stored.
+   AND 'search_path=' || f.search_path NOT IN (SELECT replace(unnest(f.proconfig), '"', ''))
 UNION
 SELECT format('trigger %s on %s is missing', t.name, t.relation), true, t.definition || '; ' || t.enable
   FROM triggers t WHERE t.oid IS NULL
