@@ -23,6 +23,7 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
         format!("tables      {}.{}_*", postgres.schema, postgres.table_prefix),
     ];
     lines.extend(of_listeners(&server)?);
+    lines.extend(server.sasl.oauth_bearer_warning().map(|warning| format!("warning     {warning}")));
     lines.extend(of_schema(&status));
     let warnings = store.schema.server_warnings().await;
     let warnings = warnings.unwrap_or_else(|error| vec![format!("cannot check the server's settings: {error}")]);

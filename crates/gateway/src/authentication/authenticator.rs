@@ -47,6 +47,9 @@ impl std::fmt::Debug for Authenticator {
 impl Authenticator {
     pub(crate) fn new(config: &SaslConfig, security: Security) -> Self {
         let lifetime = Duration::from_millis(config.connections_max_reauth_ms);
+        if let Some(warning) = config.oauth_bearer_warning() {
+            warn!("{warning}");
+        }
         let oauth_bearer = OauthBearer::new(config.oauth_bearer.clone());
         let delegation_tokens = DelegationTokens::new(&config.delegation_tokens);
         Self {

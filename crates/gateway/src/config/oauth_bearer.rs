@@ -1,6 +1,7 @@
-use std::fs;
+use std::{fs, path::PathBuf};
 
-use clap::Args;
+use clap::{Args, builder::NonEmptyStringValueParser};
+use url::Url;
 
 use super::Contradiction;
 
@@ -21,9 +22,14 @@ pub struct OauthBearerConfig {
     #[arg(long, value_delimiter = ',', value_name = "AUDIENCE")]
     pub sasl_oauthbearer_expected_audience: Vec<String>,
 
-    /// What a token must allow: its claim scope has this word
+    /// Scope that a token must have in the claim named by --sasl-oauthbearer-scope-claim
     #[arg(long, value_name = "SCOPE")]
     pub sasl_oauthbearer_required_scope: Option<String>,
+
+    /// Claim that holds a token's scopes, as a space-separated string or an array. Okta and Microsoft Entra ID use scp
+    /// [sasl.oauthbearer.scope.claim.name]
+    #[arg(long, default_value = "scope", value_name = "CLAIM", value_parser = NonEmptyStringValueParser::new())]
+    pub sasl_oauthbearer_scope_claim: String,
 
     /// The claim that is the user's name [sasl.oauthbearer.sub.claim.name]
     #[arg(long, default_value = "sub", value_name = "CLAIM")]
@@ -39,6 +45,14 @@ pub struct OauthBearerConfig {
 }
 
 impl OauthBearerConfig {
+    /// The path of a `file:` URL: the literal text after `file://`, or a percent-encoded URL such as Java's `file:/a%20b`.
+    pub(crate) fn jwks_path(url: &str) -> Option<PathBuf> {
+        let path = url.strip_prefix("file:")?;
+        let literal = PathBuf::from(path.strip_prefix("//").unwrap_or(path));
+        let decoded = Url::parse(url).ok().and_then(|url| url.to_file_path().ok());
+        Some(decoded.filter(|_| !literal.exists()).unwrap_or(literal))
+    }
+
     pub(super) fn check(&self, is_enabled: bool) -> Result<(), Contradiction> {
         let has_keys = self.sasl_oauthbearer_jwks_endpoint_url.is_some();
         Contradiction::unless(!is_enabled || has_keys || self.sasl_oauthbearer_unsecured, || {
@@ -51,8 +65,10 @@ impl OauthBearerConfig {
 }
 
 fn keys_url(url: &str) -> Result<String, String> {
-    match url.strip_prefix("file://") {
-        Some(path) => fs::metadata(path).map(|_| url.to_owned()).map_err(|error| format!("{path}: {error}")),
+    match OauthBearerConfig::jwks_path(url) {
+        Some(path) => {
+            fs::metadata(&path).map(|_| url.to_owned()).map_err(|error| format!("{}: {error}", path.display()))
+        }
         None if url.starts_with("https://") || url.starts_with("http://") => Ok(url.to_owned()),
         None => Err("it begins with https:// or file:///".to_owned()),
     }

@@ -26,6 +26,26 @@ pub struct SaslConfig {
     pub delegation_tokens: DelegationTokensConfig,
 }
 
+impl SaslConfig {
+    /// A warning for start-up and `check` if OAUTHBEARER accepts tokens that were not issued for this gateway.
+    #[must_use]
+    pub fn oauth_bearer_warning(&self) -> Option<&'static str> {
+        if !self.sasl_enabled_mechanisms.contains(&Mechanism::OauthBearer) {
+            return None;
+        }
+        if self.oauth_bearer.sasl_oauthbearer_unsecured {
+            return Some(
+                "OAUTHBEARER checks no signature, issuer or audience, so any client can impersonate any user: \
+                 use --sasl-oauthbearer-unsecured only for testing",
+            );
+        }
+        self.oauth_bearer.sasl_oauthbearer_expected_audience.is_empty().then_some(
+            "OAUTHBEARER has no expected audience, so it accepts tokens issued for other applications: \
+             set --sasl-oauthbearer-expected-audience",
+        )
+    }
+}
+
 /// Who has the passwords of PLAIN.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum PasswordsOf {

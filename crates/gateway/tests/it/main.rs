@@ -31,6 +31,7 @@ mod lifecycle;
 mod metadata;
 mod metrics;
 mod notify;
+mod oauth_bearer;
 mod ordering;
 mod outbox;
 mod partitioner;

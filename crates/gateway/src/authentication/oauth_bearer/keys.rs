@@ -6,11 +6,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jsonwebtoken::jwk::{Jwk, JwkSet};
+use serde_json::Value;
 use tokio::{sync::Mutex, task::spawn_blocking};
 use tracing::warn;
 
-use crate::https::https_client;
+use super::{signature::Key, token::Token};
+use crate::{config::OauthBearerConfig, https::https_client};
 
 /// Kafka: `sasl.oauthbearer.jwks.endpoint.refresh.ms`.
 const READ_AGAIN: Duration = Duration::from_secs(3_600);
@@ -30,7 +31,7 @@ pub(super) struct Keys {
 struct Known {
     /// Last look, whatever came of it.
     since: Instant,
-    set: Arc<JwkSet>,
+    set: Arc<Vec<Key>>,
 }
 
 impl Keys {
@@ -42,22 +43,24 @@ impl Keys {
         self.known.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// The key with this id; of a token without one the only key that there is.
+    /// Whether one of the keys has signed the token. If none has, the issuer may have rotated them, so they are read again.
     ///
     /// # Errors
     /// In words for the log: there are none, and they cannot be read.
-    pub(super) async fn find(&self, id: Option<&str>) -> Result<Option<Jwk>, String> {
+    pub(super) async fn verify(&self, token: &Token<'_>) -> Result<bool, String> {
+        let verifies = |known: &Known| known.set.iter().any(|key| key.verifies(token));
         let known = self.known();
-        if let Some((known, key)) = known.as_ref().and_then(|known| Some((known, find(&known.set, id)?))) {
+        if let Some(known) = known.as_ref().filter(|known| verifies(known)) {
             if known.since.elapsed() >= READ_AGAIN && self.reading.try_lock().is_ok() {
                 // Whose key is known does not wait for the issuer.
                 let keys = self.clone();
                 tokio::spawn(async move { keys.read_if(READ_AGAIN).await });
             }
-            return Ok(Some(key.clone()));
+            return Ok(true);
         }
         self.read_if(LOOK_AGAIN).await?;
-        Ok(self.known().and_then(|known| find(&known.set, id).cloned()))
+        let fresh = self.known().filter(|fresh| known.is_none_or(|known| !Arc::ptr_eq(&known.set, &fresh.set)));
+        Ok(fresh.as_ref().is_some_and(verifies))
     }
 
     /// Unless the last look is younger.
@@ -82,22 +85,33 @@ impl Keys {
     }
 }
 
-fn find<'s>(set: &'s JwkSet, id: Option<&str>) -> Option<&'s Jwk> {
-    match (id, &set.keys[..]) {
-        (Some(id), _) => set.find(id),
-        (None, [only]) => Some(only),
-        (None, _) => None,
-    }
-}
-
-fn read(url: &str) -> Result<JwkSet, String> {
-    let text = match url.strip_prefix("file://") {
-        Some(path) => fs::read_to_string(path).map_err(|error| error.to_string())?,
+/// Skips unusable keys, so that they do not disable the others (RFC 7517, section 5).
+fn read(url: &str) -> Result<Vec<Key>, String> {
+    let bytes = match OauthBearerConfig::jwks_path(url) {
+        Some(path) => fs::read(path).map_err(|error| error.to_string())?,
         None => {
             let client = https_client(PATIENCE).build().new_agent();
-            let answer = client.get(url).call().and_then(|mut answer| answer.body_mut().read_to_string());
+            let answer = client.get(url).call().and_then(|mut answer| answer.body_mut().read_to_vec());
             answer.map_err(|error| error.to_string())?
         }
     };
-    serde_json::from_str(&text).map_err(|error| error.to_string())
+    let set: Value = serde_json::from_str(&decode_text(&bytes))
+        .map_err(|error| format!("the key set is not valid JSON: {error}"))?;
+    let keys = set["keys"].as_array().ok_or("the key set has no \"keys\" array")?;
+    let parse = |jwk: &Value| {
+        Key::parse(jwk).inspect_err(|reason| warn!(url, kid = %jwk["kid"], reason, "ignoring a JWKS key")).ok()?
+    };
+    Ok(keys.iter().filter_map(parse).collect())
+}
+
+/// Windows tools write a byte order mark, and PowerShell's redirection writes UTF-16.
+fn decode_text(bytes: &[u8]) -> String {
+    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
+        String::from_utf16_lossy(&bytes.as_chunks().0.iter().copied().map(unit).collect::<Vec<_>>())
+    };
+    match bytes {
+        [0xFF, 0xFE, text @ ..] => utf16(text, u16::from_le_bytes),
+        [0xFE, 0xFF, text @ ..] => utf16(text, u16::from_be_bytes),
+        [0xEF, 0xBB, 0xBF, text @ ..] | text => String::from_utf8_lossy(text).into_owned(),
+    }
 }
