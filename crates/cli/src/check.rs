@@ -34,6 +34,11 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
     }));
     let is_usable = status.missing.is_empty() && !drift.iter().any(|drift| drift.is_unsafe);
     if is_usable {
+        let grants = store.schema.missing_grants().await.map_err(Failure::failed)?;
+        lines
+            .extend(grants.iter().map(|grant| format!("warning     this role lacks a privilege for serving: {grant}")));
+        // Printed now, because the queries below can fail without these privileges.
+        output::print(&std::mem::take(&mut lines))?;
         let differences = declared_topics::differences(&declared, &store.catalog).await.map_err(Failure::failed)?;
         lines.extend(differences.iter().map(|difference| format!("declared    {difference}")));
         let lag = store.groups.lag(None).await.map_err(Failure::failed)?;

@@ -71,5 +71,6 @@ async fn what_a_gateway_does_by_itself(store: &Store, owner: &mut PgConnection) 
     store.retention.forget_deleted_topics().await.unwrap();
     store.groups.expire_offsets(Duration::from_secs(1), &[], &[]).await.unwrap();
     assert!(store.schema.schema_status().await.unwrap().missing.is_empty());
+    assert_eq!(store.schema.missing_grants().await.unwrap(), [""; 0]);
     store.close().await;
 }

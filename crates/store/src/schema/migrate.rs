@@ -79,6 +79,14 @@ impl Schema {
         drift::find(&mut *self.db.acquire_for_reads().await?, self.db.tables()).await
     }
 
+    /// The GRANT statements that the connected role still needs in order to serve a migrated schema.
+    ///
+    /// # Errors
+    /// Only if the database cannot be queried.
+    pub async fn missing_grants(&self) -> Result<Vec<String>, StoreError> {
+        drift::missing_grants(&mut *self.db.acquire_for_reads().await?, self.db.tables()).await
+    }
+
     /// Builds what [`MigrateReport::indexes_complete`] says is missing. `true`: all is built.
     ///
     /// # Errors

@@ -170,6 +170,33 @@ async fn quoted_identifiers_and_a_second_installation_are_not_drift() {
 }
 
 #[tokio::test]
+async fn lost_grants_are_reported_with_the_statements_that_restore_them() {
+    let database = TestDatabase::new().await;
+    let mut sql = database.connection().await;
+    let role = create_role(&mut sql).await;
+    let grants = format!(
+        "GRANT ALL ON ALL TABLES IN SCHEMA queue TO {role}; GRANT SELECT ON ALL SEQUENCES IN SCHEMA queue TO {role};
+         GRANT EXECUTE ON FUNCTION queue.metadata_queue_send TO {role};
+         REVOKE DELETE ON queue.metadata_queue_kafka_outbox FROM {role};
+         REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA queue FROM PUBLIC"
+    );
+    run(&mut sql, &grants).await;
+    assert_eq!(migrate(database.store()).await.drift.repaired.len(), 2, "send_json and send_text");
+    let log = Log::without_writers(&database, 1).await;
+    run(&mut sql, &format!("SET ROLE {role}; SELECT queue.metadata_queue_send_json('log', 'key', '1')")).await;
+
+    let serving = Store::connect(StoreConfig::new(database.url_as(&role))).unwrap();
+    assert!(serving.log.append_sent().await.is_err());
+    let missing = serving.schema.missing_grants().await.unwrap();
+    run(&mut sql, &format!("RESET ROLE; {}", missing.join(";"))).await;
+    assert_eq!(serving.schema.missing_grants().await.unwrap(), [""; 0]);
+    serving.log.append_sent().await.unwrap();
+    assert_eq!(log.values(0).await, ["1"]);
+    serving.close().await;
+    run(&mut sql, &format!("DROP OWNED BY {role}; DROP ROLE {role}")).await;
+}
+
+#[tokio::test]
 async fn the_upgrade_takes_a_live_topic_off_the_deletion_list() {
     let database = TestDatabase::new().await;
     let log = Log::without_writers(&database, 1).await;

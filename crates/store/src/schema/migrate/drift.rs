@@ -55,6 +55,13 @@ pub(super) async fn find(connection: &mut PgConnection, tables: &Tables) -> Resu
         .collect()
 }
 
+pub(super) async fn missing_grants(connection: &mut PgConnection, tables: &Tables) -> Result<Vec<String>, StoreError> {
+    let query = sqlx::query_scalar(include_str!("missing_grants.sql"))
+        .bind(Json(Declared::from_scripts(tables)))
+        .bind(format!("{}.{}_", tables.schema, tables.prefix));
+    Ok(query.fetch_all(connection).await?)
+}
+
 /// Takes the migration lock only if there is drift. A failed repair is reported and does not stop the others.
 pub(super) async fn repair(db: &Database, connection: &mut PgConnection) -> Result<DriftReport, StoreError> {
     if find(connection, db.tables()).await?.is_empty() {

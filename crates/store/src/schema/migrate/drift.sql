@@ -1,6 +1,6 @@
 -- ($1 the objects of declared.rs, $2 the message table, $3 tables that hold secrets) -> description, is_unsafe, repair
 WITH functions AS (
-    SELECT d.*, p.oid, p.proowner, p.prosecdef, p.proconfig, p.prorettype = 'trigger'::regtype AS is_trigger,
+    SELECT d.*, p.oid, p.proname, p.proowner, p.prosecdef, p.proconfig, p.prorettype = 'trigger'::regtype AS is_trigger,
            coalesce(p.proacl, acldefault('f', p.proowner)) AS acl
       FROM jsonb_to_recordset($1::jsonb->'functions')
            AS d(signature text, is_definer boolean, allows_public boolean, search_path text)
@@ -21,6 +21,12 @@ SELECT format('role %s has an unnecessary EXECUTE privilege on trigger function 
   FROM functions f, aclexplode(f.acl) a
  WHERE f.is_definer AND f.is_trigger
    AND a.grantee NOT IN (0, f.proowner, (SELECT c.relowner FROM pg_class c WHERE c.oid = to_regclass($2)))
+UNION
+SELECT format('role %s can execute send but not %s', a.grantee::regrole, wrapper.signature),
+       false, format('GRANT EXECUTE ON FUNCTION %s TO %s', wrapper.signature, a.grantee::regrole)
+  FROM functions send, aclexplode(send.acl) a, functions wrapper
+ WHERE send.proname LIKE '%send' AND wrapper.proname IN (send.proname || '_json', send.proname || '_text')
+   AND a.grantee <> 0 AND NOT has_function_privilege(a.grantee, wrapper.oid, 'EXECUTE')
 UNION
 SELECT format('function %s is not SECURITY %s', f.signature, expected.mode),
        true, format('ALTER FUNCTION %s SECURITY %s', f.signature, expected.mode)

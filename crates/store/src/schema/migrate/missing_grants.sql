@@ -1,0 +1,22 @@
+-- ($1 the objects of declared.rs, $2 the qualified table prefix) -> the privileges of docs/postgres.md that this role lacks
+WITH relations(privileges, names) AS (VALUES
+    ('{SELECT,INSERT,UPDATE,DELETE}'::text[], '{message, topic, consumer_offset, consumer_registration, kafka_deleted_topic,
+        kafka_partition, kafka_group, kafka_node, kafka_partition_lease, kafka_retention, kafka_config, kafka_client_quota,
+        kafka_compaction, kafka_compacted_key, kafka_transaction, kafka_transaction_partition, kafka_transaction_offset,
+        kafka_outbox, kafka_outbox_commit, kafka_scram_credential, kafka_acl, kafka_delegation_token}'::text[]),
+    ('{SELECT,UPDATE,DELETE}', '{message_group_lease}'),
+    ('{SELECT,UPDATE}', '{kafka_cluster, kafka_coordinator_slot}'),
+    ('{SELECT,USAGE}', '{message_id_seq}'),
+    ('{USAGE}', '{kafka_producer_id_seq}')
+)
+SELECT format('GRANT %s ON %s TO %I', string_agg(privilege, ', '), $2::text || name, current_user)
+  FROM relations r, unnest(r.names) name, unnest(r.privileges) privilege, to_regclass($2::text || name) relation
+ WHERE NOT CASE privilege WHEN 'USAGE' THEN has_sequence_privilege(relation, privilege)
+                          ELSE has_table_privilege(relation, privilege) END
+ GROUP BY name
+UNION ALL
+SELECT format('GRANT EXECUTE ON FUNCTION %s TO %I', f.signature, current_user)
+  FROM jsonb_to_recordset($1::jsonb->'functions') f(signature text, allows_public boolean)
+ WHERE (f.allows_public OR starts_with(f.signature, $2::text || 'kafka_add_time_partition('))
+   AND NOT has_function_privilege(to_regprocedure(f.signature), 'EXECUTE')
+ORDER BY 1
