@@ -35,19 +35,18 @@ impl OauthBearer {
 
     pub(super) async fn check(&self, message: &[u8]) -> Result<Step, LoginError> {
         let (authorization_id, token) = parse(message).ok_or_else(|| refused("no bearer token"))?;
-        let token = Token::parse(token).map_err(refused)?;
-        let claims = &token.claims;
-        match &self.keys {
-            Some(_) if token.signature.is_empty() => return Err(refused("the token is not signed")),
+        let claims = &match &self.keys {
             Some(keys) => {
+                let token = Token::parse(token).map_err(refused)?;
                 if !keys.verify(&token).await.map_err(LoginError::Unavailable)? {
                     return Err(refused("the token's signature is invalid or made with an unknown key"));
                 }
-                claims::check_signed(claims, &self.config).map_err(refused)?;
+                claims::check_signed(&token.claims, &self.config).map_err(refused)?;
+                token.claims
             }
-            None if self.config.sasl_oauthbearer_unsecured => {}
+            None if self.config.sasl_oauthbearer_unsecured => token::unverified_claims(token).map_err(refused)?,
             None => return Err(refused("there are no keys to judge the token by")),
-        }
+        };
         let lifetime = claims::lifetime(claims, &self.config).map_err(refused)?;
         claims::check_scope(claims, &self.config).map_err(refused)?;
         let user = claims.get(&self.config.sasl_oauthbearer_sub_claim).and_then(Value::as_str);

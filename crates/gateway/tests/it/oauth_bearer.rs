@@ -83,3 +83,14 @@ async fn a_key_file_from_windows_is_read_through_a_java_file_url() {
     }
     std::fs::remove_file(file).unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unsecured_mode_accepts_a_placeholder_signature_and_a_distant_expiry() {
+    let gateway = start(|oauth| {
+        oauth.sasl_oauthbearer_jwks_endpoint_url = None;
+        oauth.sasl_oauthbearer_unsecured = true;
+    })
+    .await;
+    let claims = BASE64_URL.encode(format!(r#"{{"sub":"user","exp":{}}}"#, i64::MAX));
+    assert!(accepts(&gateway, &format!("e30.{claims}.signature")).await);
+}

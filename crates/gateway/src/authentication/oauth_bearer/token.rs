@@ -8,6 +8,8 @@ use base64::{
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Map, Value};
 
+const MALFORMED: &str = "the token is not a valid JWT";
+
 pub(super) type Claims = Map<String, Value>;
 
 /// A token whose signature has not been verified yet.
@@ -29,15 +31,25 @@ pub(super) struct Header {
 
 impl<'a> Token<'a> {
     pub(super) fn parse(text: &'a str) -> Result<Self, &'static str> {
-        const MALFORMED: &str = "the token is not a valid JWT";
         let (signed, signature) = text.rsplit_once('.').ok_or(MALFORMED)?;
         let (header, claims) = signed.split_once('.').ok_or(MALFORMED)?;
         let header: Header = decode_json(header).ok_or(MALFORMED)?;
+        if signature.is_empty() {
+            return Err("the token is not signed");
+        }
         if header.crit.as_ref().is_some_and(|extensions| !extensions.is_empty()) {
             return Err("the token requires an unsupported extension (crit)");
         }
         let (claims, signature) = decode_json(claims).zip(decode_base64(signature)).ok_or(MALFORMED)?;
         Ok(Self { signed, header, claims, signature })
+    }
+}
+
+/// For `--sasl-oauthbearer-unsecured`, where the header and the signature may be placeholders.
+pub(super) fn unverified_claims(text: &str) -> Result<Claims, &'static str> {
+    match text.split('.').collect::<Vec<_>>()[..] {
+        [_, claims, _] => decode_json(claims).ok_or(MALFORMED),
+        _ => Err(MALFORMED),
     }
 }
 
