@@ -21,6 +21,9 @@ const ZSTD_WINDOW_LOG_MAX: u8 = 28;
 /// Deflate cannot expand further than this (zlib's technical notes), so a larger claim is a lie.
 const DEFLATE_MAX_RATIO: usize = 1032;
 
+/// The densest snappy element is a copy of 64 bytes in 3.
+const SNAPPY_MAX_RATIO: usize = 22;
+
 thread_local! {
     // A zstd context is 160 KiB and slow to set up, while a batch is often a few hundred bytes.
     static ZSTD: RefCell<zstd::bulk::Decompressor<'static>> = RefCell::default();
@@ -67,18 +70,50 @@ pub(super) fn is_read_by_java(codec: Compression, payload: &[u8]) -> bool {
     }
 }
 
-/// All of `reader`, or `None` when it yields more than `limit` bytes.
-fn read_up_to(reader: impl Read, expected: usize, limit: usize) -> io::Result<Option<Vec<u8>>> {
-    let mut out = Vec::with_capacity(expected.min(limit));
-    reader.take(limit as u64 + 1).read_to_end(&mut out)?;
-    Ok((out.len() <= limit).then_some(out))
+/// See [`BatchView::decompressed_size_hint`](super::BatchView::decompressed_size_hint).
+pub(super) fn size_hint(codec: Compression, payload: &[u8]) -> usize {
+    match codec {
+        Compression::None => 0,
+        Compression::Gzip => {
+            // The last four bytes of a gzip member are its length (RFC 1952).
+            let claimed = payload.last_chunk::<4>().map_or(0, |len| u32::from_le_bytes(*len) as usize);
+            claimed.min(payload.len().saturating_mul(DEFLATE_MAX_RATIO))
+        }
+        Compression::Snappy => snappy_size(payload).min(payload.len().saturating_mul(SNAPPY_MAX_RATIO)),
+        Compression::Lz4 => lz4_frame::size_bound(payload),
+        Compression::Zstd => zstd::bulk::Decompressor::upper_bound(payload).unwrap_or(0),
+    }
+}
+
+fn snappy_size(payload: &[u8]) -> usize {
+    let of_block = |block| snap::raw::decompress_len(block).unwrap_or(0);
+    if !payload.starts_with(&XERIAL_MAGIC) {
+        return of_block(payload);
+    }
+    let (mut rest, mut size) = (payload.get(XERIAL_HEADER_LEN..).unwrap_or_default(), 0_usize);
+    while let Some((length, tail)) = rest.split_first_chunk::<4>()
+        && let Some((block, tail)) = tail.split_at_checked(u32::from_be_bytes(*length) as usize)
+    {
+        (rest, size) = (tail, size.saturating_add(of_block(block)));
+    }
+    size
 }
 
 fn gunzip(payload: &[u8], limit: usize) -> io::Result<Option<Vec<u8>>> {
-    // The last four bytes of a gzip member are its length (RFC 1952), here only a hint.
-    let claimed = payload.last_chunk::<4>().map_or(0, |len| u32::from_le_bytes(*len) as usize);
-    let expected = claimed.min(payload.len().saturating_mul(DEFLATE_MAX_RATIO));
-    read_up_to(flate2::read::MultiGzDecoder::new(payload), expected, limit)
+    let decoder = |limit: usize| flate2::read::MultiGzDecoder::new(payload).take((limit as u64).saturating_add(1));
+    let mut size = size_hint(Compression::Gzip, payload).min(limit);
+    loop {
+        let mut out = Vec::with_capacity(size + 1);
+        if decoder(size).read_to_end(&mut out)? <= size {
+            return Ok(Some(out));
+        }
+        drop(out);
+        // The hint covers the last member only. Measuring first needs less memory than growing the buffer.
+        size = io::copy(&mut decoder(limit), &mut io::sink())? as usize;
+        if size > limit {
+            return Ok(None);
+        }
+    }
 }
 
 fn unzstd(payload: &[u8], limit: usize) -> io::Result<Option<Vec<u8>>> {
@@ -96,7 +131,7 @@ fn unzstd(payload: &[u8], limit: usize) -> io::Result<Option<Vec<u8>>> {
 }
 
 fn unsnappy(payload: &[u8], limit: usize) -> io::Result<Option<Vec<u8>>> {
-    let mut out = Vec::new();
+    let mut out = Vec::with_capacity(size_hint(Compression::Snappy, payload).min(limit));
     if !payload.starts_with(&XERIAL_MAGIC) {
         return Ok(unsnappy_block(payload, &mut out, limit)?.then_some(out));
     }

@@ -20,7 +20,7 @@ const UNCOMPRESSED: u32 = 1 << 31;
 ///
 /// Kafka's writers need one frame only; that several follow each other is part of the format.
 pub(super) fn decompress(mut input: &[u8], limit: usize) -> Result<Option<Vec<u8>>, &'static str> {
-    let mut out = Vec::new();
+    let mut out = Vec::with_capacity(size_bound(input).min(limit));
     while !input.is_empty() {
         let Some(rest) = frame(input, &mut out, limit)? else {
             return Ok(None);
@@ -28,6 +28,23 @@ pub(super) fn decompress(mut input: &[u8], limit: usize) -> Result<Option<Vec<u8
         input = rest;
     }
     Ok(Some(out))
+}
+
+/// The maximum decompressed size of all blocks before the end of `input` or its first framing error.
+pub(super) fn size_bound(mut input: &[u8]) -> usize {
+    let mut size = 0_usize;
+    while let Ok((descriptor, mut rest)) = descriptor(input) {
+        while let Ok(header @ 1..) = little_endian(&mut rest) {
+            let length = (header & !UNCOMPRESSED) as usize;
+            if take(&mut rest, length + if descriptor.block_checksums { 4 } else { 0 }).is_err() {
+                return size;
+            }
+            let ratio = if header & UNCOMPRESSED == 0 { MAX_RATIO } else { 1 };
+            size = size.saturating_add(length.saturating_mul(ratio).min(descriptor.max_block));
+        }
+        input = rest.get(if descriptor.content_checksum { 4 } else { 0 }..).unwrap_or_default();
+    }
+    size
 }
 
 /// Whether `input`, which [`decompress`] has taken, is what Java reads: one frame, and no linked blocks (Kafka:
@@ -55,11 +72,6 @@ struct Descriptor {
 fn frame<'a>(input: &'a [u8], out: &mut Vec<u8>, limit: usize) -> Result<Option<&'a [u8]>, &'static str> {
     let (descriptor, mut input) = descriptor(input)?;
     let start = out.len();
-    if let Some(size) = descriptor.content_size {
-        // Only a hint, and not believed beyond what the bytes can become.
-        let possible = input.len().saturating_mul(MAX_RATIO).min(limit.saturating_sub(start));
-        out.reserve_exact(usize::try_from(size).unwrap_or(possible).min(possible));
-    }
     loop {
         let header = little_endian(&mut input)?;
         if header == 0 {
@@ -76,8 +88,11 @@ fn frame<'a>(input: &'a [u8], out: &mut Vec<u8>, limit: usize) -> Result<Option<
             let window = if descriptor.linked { start.max(out.len().saturating_sub(WINDOW)) } else { out.len() };
             append_block(block, out, window, descriptor.max_block, limit)?
         } else {
-            out.extend_from_slice(block);
-            out.len() <= limit
+            let fits = out.len() + block.len() <= limit;
+            if fits {
+                out.extend_from_slice(block);
+            }
+            fits
         };
         if !fits {
             return Ok(None);
@@ -212,6 +227,7 @@ mod tests {
                 assert_eq!(is_read_by_java(&frame), frame[4] & 1 << 5 != 0);
                 let twice = [&frame[..], &frame[..]].concat();
                 assert!(!is_read_by_java(&twice));
+                assert!(size_bound(&frame) >= text.len() && size_bound(&twice) == 2 * size_bound(&frame));
                 assert!(decompress(&twice, 1 << 20) == Ok(Some([&text[..], &text[..]].concat())));
             }
         }

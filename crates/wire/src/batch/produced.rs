@@ -26,6 +26,18 @@ pub struct ProducedBatch {
     pub records: Bytes,
     /// What the records are like, told once, so that whoever checks them need not read them again.
     pub summary: RecordSummary,
+    pub sizes: RecordSizes,
+}
+
+/// Sizes that determine the cost of storing a batch as rows.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct RecordSizes {
+    /// The number of headers in all records.
+    pub headers: usize,
+    pub max_key_bytes: usize,
+    pub max_value_bytes: usize,
+    /// All headers of one record, as encoded on the wire.
+    pub max_header_bytes: usize,
 }
 
 /// Of all records of a batch.
@@ -67,8 +79,8 @@ impl ProducedBatch {
             Cow::Borrowed(_) => bytes.slice(HEADER_LEN..),
             Cow::Owned(records) => Bytes::from(records),
         };
-        let summary = walk(&header, &records)?;
-        Ok(ProducedBatch { header, bytes, records, summary })
+        let (summary, sizes) = walk(&header, &records)?;
+        Ok(ProducedBatch { header, bytes, records, summary, sizes })
     }
 
     /// Makes `bytes` what a log keeps that keeps batches whole: compressed with `codec`, if there is one, and with the
@@ -78,9 +90,8 @@ impl ProducedBatch {
     /// # Errors
     /// [`BatchError::Decompression`] carries the codec's refusal, which only lack of memory should cause.
     pub fn settle(&mut self, codec: Option<Compression>) -> Result<(), BatchError> {
-        let sent = self.header.compression()?;
-        let codec = codec.unwrap_or(sent);
-        let keeps_records = codec == sent && is_read_by_java(sent, &self.bytes[HEADER_LEN..]);
+        let keeps_records = !self.needs_recompression(codec);
+        let codec = codec.unwrap_or(self.header.compression()?);
         if keeps_records && self.header.max_timestamp == self.summary.max_timestamp {
             return Ok(());
         }
@@ -88,9 +99,16 @@ impl ProducedBatch {
         self.header.max_timestamp = self.summary.max_timestamp;
         self.bytes = match keeps_records {
             true => self.header.assemble(&self.bytes[HEADER_LEN..]),
+            false if codec == Compression::None => self.header.assemble(&self.records),
             false => self.header.assemble(&compress(codec, &self.records)?),
         };
         Ok(())
+    }
+
+    /// Whether [`ProducedBatch::settle`] encodes the records again.
+    pub fn needs_recompression(&self, codec: Option<Compression>) -> bool {
+        let is_kept = |sent| codec.unwrap_or(sent) == sent && is_read_by_java(sent, &self.bytes[HEADER_LEN..]);
+        !self.header.compression().is_ok_and(is_kept)
     }
 
     /// The whole batch with the time of its append, in milliseconds since the Unix epoch, which readers take for that of
@@ -152,7 +170,8 @@ fn check_header(header: &BatchHeader) -> Result<(), BatchError> {
 }
 
 /// Reads all records once; their number and offsets must be what the header says.
-fn walk(header: &BatchHeader, bytes: &[u8]) -> Result<RecordSummary, BatchError> {
+fn walk(header: &BatchHeader, bytes: &[u8]) -> Result<(RecordSummary, RecordSizes), BatchError> {
+    let mut sizes = RecordSizes::default();
     let mut records = Records::new(bytes);
     let mut summary = RecordSummary { min_timestamp: i64::MAX, max_timestamp: i64::MIN, has_null_key: false };
     for index in 0..header.records_count {
@@ -166,9 +185,13 @@ fn walk(header: &BatchHeader, bytes: &[u8]) -> Result<RecordSummary, BatchError>
         summary.min_timestamp = summary.min_timestamp.min(timestamp);
         summary.max_timestamp = summary.max_timestamp.max(timestamp);
         summary.has_null_key |= record.key.is_none();
+        sizes.headers += record.headers.len();
+        sizes.max_key_bytes = sizes.max_key_bytes.max(record.key.map_or(0, <[u8]>::len));
+        sizes.max_value_bytes = sizes.max_value_bytes.max(record.value.map_or(0, <[u8]>::len));
+        sizes.max_header_bytes = sizes.max_header_bytes.max(record.headers.encoded_len());
     }
     match records.remaining() {
-        0 => Ok(summary),
+        0 => Ok((summary, sizes)),
         left => Err(BatchError::BytesAfterRecords(left)),
     }
 }

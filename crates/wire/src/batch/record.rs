@@ -33,6 +33,11 @@ impl<'a> Headers<'a> {
         self.count == 0
     }
 
+    /// Size on the wire, in bytes.
+    pub(super) fn encoded_len(&self) -> usize {
+        self.bytes.len()
+    }
+
     pub fn iter(&self) -> HeaderIter<'a> {
         HeaderIter { remaining: self.count, cursor: Cursor::new(self.bytes) }
     }

@@ -51,6 +51,12 @@ impl<'a> BatchView<'a> {
         &self.header
     }
 
+    /// The bytes that [`BatchView::decompress`] allocates according to the codec's framing; 0 without compression. An upper
+    /// bound for valid input, except for gzip with several members.
+    pub fn decompressed_size_hint(&self) -> usize {
+        self.header.compression().map_or(0, |codec| super::compression::size_hint(codec, self.payload()))
+    }
+
     /// All bytes of the batch, header included.
     pub fn bytes(&self) -> &'a [u8] {
         self.bytes
