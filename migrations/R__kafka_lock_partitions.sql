@@ -10,6 +10,8 @@ LANGUAGE plpgsql VOLATILE
 SET lock_timeout = '100ms'
 AS $$
 BEGIN
+    -- The table lock shows other gateways which installation this session works for (storage.md section 4).
+    PERFORM FROM __SCHEMA__.__PREFIX___topic LIMIT 0;
     PERFORM pg_advisory_xact_lock(lock_key);
     RETURN true;
 EXCEPTION WHEN lock_not_available THEN
@@ -17,8 +19,47 @@ EXCEPTION WHEN lock_not_available THEN
 END
 $$;
 
+-- step: a short lock timeout
+-- Applies to the rest of the transaction; the gateway retries without occupying a connection (storage.md section 4). The
+-- timeout grows with the work that a retry would repeat, up to a second. Returns true, for use in a WHERE clause.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_limit_lock_wait(minimum_ms int DEFAULT 10)
+RETURNS boolean
+LANGUAGE sql VOLATILE AS $$
+    SELECT set_config('lock_timeout', greatest($1, least(1000,
+        date_part('epoch', clock_timestamp() - transaction_timestamp()) * 500))::int::text, true) IS NOT NULL
+$$;
+
+-- step: whether inserting a message locks its topic row
+-- True with the foreign key of the datahub profile.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_has_topic_key()
+RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    RETURN EXISTS (SELECT FROM pg_catalog.pg_constraint
+                    WHERE conrelid = '__SCHEMA__.__PREFIX___message'::regclass
+                      AND confrelid = '__SCHEMA__.__PREFIX___topic'::regclass);
+END
+$$;
+
+-- step: rows needed to end a producer's transaction
+-- Fails on a locked row before any record is written.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_lock_transaction(producer bigint, commits boolean)
+RETURNS void
+LANGUAGE plpgsql VOLATILE AS $$
+BEGIN
+    PERFORM __SCHEMA__.__PREFIX___kafka_limit_lock_wait();
+    PERFORM FROM __SCHEMA__.__PREFIX___kafka_transaction_partition p WHERE p.producer_id = producer FOR UPDATE;
+    PERFORM FROM __SCHEMA__.__PREFIX___kafka_transaction_offset o WHERE o.producer_id = producer FOR UPDATE;
+    IF commits AND __SCHEMA__.__PREFIX___kafka_has_topic_key() THEN
+        PERFORM FROM __SCHEMA__.__PREFIX___topic t
+          WHERE t.id IN (SELECT p.topic_id FROM __SCHEMA__.__PREFIX___kafka_transaction_partition p WHERE p.producer_id = producer)
+            FOR KEY SHARE;
+    END IF;
+END
+$$;
+
 -- step: locks and ends of partitions
--- Those that are not free are left out.
+-- Omits a partition if its lock is taken, or if the foreign key check of an insert would wait for its topic row.
 --
 -- The look at each log is a statement of its own in a volatile function and so has a snapshot of its
 -- own: one taken after the lock, which sees what the last holder committed. That needs READ
@@ -29,6 +70,9 @@ RETURNS TABLE (topic_id bigint, partition_id int, partition_count int, next_seq 
     log_start_seq bigint, max_timestamp bigint, now_ms bigint)
 LANGUAGE plpgsql VOLATILE AS $$
 #variable_conflict use_column
+DECLARE
+    has_topic_key CONSTANT boolean := __SCHEMA__.__PREFIX___kafka_has_topic_key();
+    locked_topic bigint;
 BEGIN
     IF current_setting('transaction_isolation') <> 'read committed' THEN
         RAISE EXCEPTION 'an append needs READ COMMITTED, not %', current_setting('transaction_isolation');
@@ -36,6 +80,13 @@ BEGIN
     now_ms := floor(extract(epoch FROM now()) * 1000)::bigint;
     FOR i IN 1 .. cardinality(topic_ids) LOOP
         CONTINUE WHEN NOT pg_try_advisory_xact_lock(lock_keys[i]);
+        IF has_topic_key AND locked_topic IS DISTINCT FROM topic_ids[i] THEN
+            SELECT t.id INTO locked_topic FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = topic_ids[i] FOR KEY SHARE SKIP LOCKED;
+            IF NOT FOUND THEN
+                -- A deleted topic is still returned, with a partition count of 0.
+                CONTINUE WHEN EXISTS (SELECT FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = topic_ids[i]);
+            END IF;
+        END IF;
         topic_id := topic_ids[i];
         partition_id := partition_ids[i];
 

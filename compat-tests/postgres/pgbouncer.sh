@@ -23,4 +23,4 @@ if [[ ! -x $work/pgbouncer ]]; then
   (cd "$work" && build >build.log 2>&1) || { tail -n 20 "$work/build.log" >&2; exit 1; }
 fi
 cd "$root"
-PGBOUNCER=$work/pgbouncer cargo test --workspace --test it -- pooler::
+PGBOUNCER=$work/pgbouncer cargo test --workspace --test it -- pooler:: behind_a_pooler

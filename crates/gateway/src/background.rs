@@ -21,7 +21,7 @@ pub(crate) use ready::prepare;
 const FIRST_SLOTS: Duration = Duration::from_secs(2);
 
 /// What each gateway does for itself.
-const OWN: [Periodic<Shared>; 11] = [
+const OWN: [Periodic<Shared>; 12] = [
     Periodic {
         name: "look at Postgres",
         period: |_| Duration::from_secs(2),
@@ -42,6 +42,17 @@ const OWN: [Periodic<Shared>; 11] = [
         turn: always,
         wake: |shared| Box::pin(shared.store.cluster.nodes_changed()),
         run: |shared| Box::pin(async move { shared.membership.renew().await.map(|()| Next::InTime) }),
+    },
+    Periodic {
+        name: "terminate the sessions of unresponsive gateways",
+        period: |_| Duration::from_secs(2),
+        turn: always,
+        wake: never,
+        run: |shared| {
+            Box::pin(async move {
+                shared.store.stalled_sessions.terminate(shared.membership.lease()).await.map(|()| Next::InTime)
+            })
+        },
     },
     Periodic {
         // Beside the renewals, which must not wait for it.
@@ -137,7 +148,7 @@ pub(crate) fn start(shared: &Arc<Shared>, prepared: bool) {
     }
 }
 
-fn until_the_end(shared: &Shared, task: impl Future<Output = ()> + Send + 'static) {
+pub(crate) fn until_the_end(shared: &Shared, task: impl Future<Output = ()> + Send + 'static) {
     let shutdown = shared.shutdown.clone();
     shared.shutdown.spawn(async move {
         tokio::select! {

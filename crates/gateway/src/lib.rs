@@ -18,6 +18,7 @@ mod context;
 mod coordinator;
 mod error;
 mod fetch_session;
+mod freeze;
 mod http;
 mod https;
 mod leader;
@@ -31,6 +32,7 @@ mod refusal;
 mod resolve;
 mod session;
 mod topic_creation;
+mod write_limits;
 
 pub use authentication::{DEFAULT_ITERATIONS, ITERATIONS, ScramMechanism};
 pub use config_resource::markdown_table as config_table;
@@ -150,6 +152,7 @@ impl Gateway {
         if prepared {
             background::known_to_others(&shared).await;
         }
+        write_limits::install(&shared);
         let writers = shared.store.log.spawn_writers();
         for ((socket, address), listener) in sockets.into_iter().zip(&kafka_addrs).zip(&shared.listeners) {
             if !address.ip().is_loopback() && !shared.config.asks_who_clients_are(listener.protocol) {

@@ -1,6 +1,7 @@
 //! Sockets: accepting them, reading requests, writing answers in order.
 
 pub(crate) mod admission;
+pub(crate) mod batch_memory;
 pub(crate) mod budget;
 pub(crate) mod connection;
 mod keep_alive;

@@ -10,6 +10,7 @@
 mod catalog;
 mod cluster;
 mod config;
+mod contention;
 mod conversion;
 mod database;
 mod error;
@@ -28,8 +29,9 @@ pub use catalog::{
     Catalog, ClientQuota, ConfigResource, ConfiguredResources, MAX_PARTITIONS, NewTopic, QuotaEntity, Topic,
     TopicConfig, TopicRef, TopicSize, retention_seconds,
 };
-pub use cluster::{Cluster, Heartbeat, Leadership, Node, Slot, SlotLease, Slots};
+pub use cluster::{Cluster, Heartbeat, Leadership, Node, Slot, SlotLease, Slots, StalledSessions};
 pub use config::{AppendConfig, PostgresConfig, RetentionConfig, StoreConfig};
+pub use contention::WriteLimits;
 pub use conversion::Conversion;
 pub use database::{PoolUse, Tables};
 pub use error::{Backoff, StoreError};

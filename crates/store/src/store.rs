@@ -3,14 +3,16 @@
 use std::{
     collections::{BTreeMap, HashMap},
     fmt,
+    sync::Arc,
 };
 
 use sqlx::{Postgres, pool::PoolConnection};
 
 use crate::{
     catalog::Catalog,
-    cluster::Cluster,
+    cluster::{Cluster, StalledSessions},
     config::StoreConfig,
+    contention::{WriteLimits, retry_locked},
     conversion::Conversion,
     database::{Database, PoolUse, Tables},
     error::StoreError,
@@ -36,6 +38,7 @@ pub struct Store {
     pub conversion: Conversion,
     pub schema: Schema,
     pub security: Security,
+    pub stalled_sessions: Arc<StalledSessions>,
     db: Database,
 }
 
@@ -70,8 +73,14 @@ impl Store {
             transactions,
             schema: Schema::new(db.clone()),
             security: Security::new(db.clone()),
+            stalled_sessions: Arc::new(StalledSessions::new(db.clone())),
             db,
         })
+    }
+
+    /// Subjects writes to the lease and the memory budget of a gateway. Only the first call has an effect.
+    pub fn set_write_limits(&self, limits: impl WriteLimits + 'static) {
+        let _ = self.db.contention().limits.set(Box::new(limits));
     }
 
     /// The settings.
@@ -106,6 +115,7 @@ impl Store {
     /// # Errors
     /// As [`Catalog::delete_topic`].
     pub async fn delete_topic(&self, name: &str) -> Result<bool, StoreError> {
+        let _permit = self.db.contention().lock_waits.long_wait().await;
         let Some(topic_id) = self.catalog.delete_topic(name).await? else { return Ok(false) };
         self.log.forget_topic(topic_id);
         Ok(true)
@@ -123,6 +133,7 @@ impl Store {
         if starts.is_empty() {
             return Ok(HashMap::new());
         }
+        let _permit = self.db.contention().lock_waits.long_wait().await;
         self.retention.delete_records(starts).await?;
         if let Err(error) = self.retention.advance_workers().await {
             tracing::debug!(%error, "offsets of workers are moved by the next maintenance");
@@ -141,7 +152,7 @@ impl Store {
         timeout_ms: i32,
         expected: Option<Producer>,
     ) -> Result<Producer, TransactionError> {
-        let ended = self.transactions.begin(transactional_id, timeout_ms, expected).await?;
+        let ended = retry_locked!(self.db, self.transactions.begin(transactional_id, timeout_ms, expected).await)?;
         Ok(self.tell_readers(ended).await)
     }
 
@@ -160,11 +171,14 @@ impl Store {
         renews: bool,
         role: Option<&str>,
     ) -> Result<Producer, TransactionError> {
-        match self.transactions.end(transactional_id, producer, commits, renews, role).await {
+        match retry_locked!(self.db, self.transactions.end(transactional_id, producer, commits, renews, role).await) {
             Ok(ended) => Ok(self.tell_readers(ended).await),
             // Trying again would not help, and readers wait for the end.
             Err(TransactionError::Store(error)) if commits && !error.is_retriable() => {
-                let ended = self.transactions.end(transactional_id, producer, false, renews, None).await?;
+                let ended = retry_locked!(
+                    self.db,
+                    self.transactions.end(transactional_id, producer, false, renews, None).await
+                )?;
                 self.tell_readers(ended).await;
                 Err(TransactionError::Refused(error))
             }
@@ -196,7 +210,7 @@ impl Store {
     /// # Errors
     /// [`TransactionError::Fenced`]: the producer has gone on with another epoch.
     pub async fn abort_hanging(&self, producer: Producer, partitions: &[PartitionKey]) -> Result<(), TransactionError> {
-        if let Some(ended) = self.transactions.abort_hanging(producer, partitions).await? {
+        if let Some(ended) = retry_locked!(self.db, self.transactions.abort_hanging(producer, partitions).await)? {
             tracing::info!(producer_id = producer.id, "transaction aborted, as it was asked for");
             self.tell_readers(ended).await;
         }

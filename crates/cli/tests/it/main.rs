@@ -29,6 +29,7 @@ mod rolling_restart;
 mod server_warnings;
 mod silent_server;
 mod slow_postgres;
+mod stalls;
 mod supervised;
 mod tables;
 mod traces;

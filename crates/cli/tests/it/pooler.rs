@@ -20,7 +20,7 @@ use crate::{
 mod settings;
 
 /// Ends when dropped.
-struct PgBouncer {
+pub struct PgBouncer {
     child: Child,
     directory: PathBuf,
     port: u16,
@@ -31,7 +31,7 @@ fn program() -> String {
 }
 
 /// 1.21 and later.
-fn keeps_track_of_statements() -> bool {
+pub fn keeps_track_of_statements() -> bool {
     let output = Command::new(program()).arg("--version").output().expect("PgBouncer: see scripts/setup.sh");
     let version = text(&output.stdout);
     let minor = version.trim_start_matches("PgBouncer 1.").split('.').next().unwrap();
@@ -39,7 +39,7 @@ fn keeps_track_of_statements() -> bool {
 }
 
 impl PgBouncer {
-    async fn start(database: &TestDatabase, settings: &[&str]) -> Self {
+    pub async fn start(database: &TestDatabase, settings: &[&str]) -> Self {
         let port = free_port();
         let directory = std::env::temp_dir().join(format!("pgqueue-pooler-{port}"));
         std::fs::create_dir(&directory).unwrap();
@@ -62,7 +62,7 @@ impl PgBouncer {
         Self { child, directory, port }
     }
 
-    fn url(&self, database: &TestDatabase) -> String {
+    pub fn url(&self, database: &TestDatabase) -> String {
         let (_, name) = database.url().rsplit_once('/').unwrap();
         format!("postgres://anybody@127.0.0.1:{}/{name}", self.port)
     }

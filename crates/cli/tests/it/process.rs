@@ -73,6 +73,11 @@ impl GatewayProcess {
         self.child.wait().expect("the process is reaped")
     }
 
+    /// Sends a signal, such as `-STOP`.
+    pub fn send_signal(&self, signal: &str) {
+        assert!(Command::new("kill").args([signal, &self.child.id().to_string()]).status().expect("kill").success());
+    }
+
     /// The same command again.
     pub fn restart(&mut self) {
         self.child = spawn(&self.arguments);

@@ -22,6 +22,8 @@
 //!
 //! Rules: `KafkaApis.handleProduceRequest`, `ProduceRequest.validateRecords`, `LogValidator`.
 
+mod prepare;
+
 use std::{
     sync::Arc,
     time::{SystemTime, UNIX_EPOCH},
@@ -44,6 +46,7 @@ use wire::{
     batch::{BatchError, BatchHeader, BatchView, Compression, ProduceLimits, ProducedBatch, Record},
 };
 
+use self::prepare::{Prepared, prepare};
 use super::{entry::Reply, topic_ref::topic_ref, transaction_code::transaction_code};
 use crate::{
     acl::{Operation, Resource},
@@ -199,35 +202,26 @@ async fn accept_partition(
     if shared.shutdown.turns_away() {
         return Err(ErrorCode::NotLeaderOrFollower.into());
     }
-    let config = &topic.topic()?.config;
+    let config = topic.topic()?.config;
     let default_max_bytes = shared.config.topics.message_max_bytes as usize;
     let limits = ProduceLimits {
         max_batch_bytes: config.max_message_bytes.unwrap_or(default_max_bytes),
         max_decompressed_bytes: shared.config.limits.max_request_bytes as usize,
     };
     let sent = data.records.unwrap_or_default();
-    let place = shared.budgets.decompression().await;
-    let mut batch = ProducedBatch::validate(sent, limits)?;
-    check_for_topic(&batch, version, config, now_ms())?;
-    // What is part of a transaction becomes rows when that is committed.
-    let waits = config.storage_format == StorageFormat::Rows && batch.header.is_transactional();
-    let is_whole = config.storage_format == StorageFormat::Batches || waits;
-    if is_whole {
-        batch.settle(config.compression)?;
-        batch.records.clear(); // they were inflated to be checked
-    }
-    let inflated = if batch.header.compression() == Ok(Compression::None) { 0 } else { batch.records.len() };
-    let reserved = place.keep(inflated).await;
+    let check = move |batch: &ProducedBatch| check_for_topic(batch, version, &config, now_ms());
+    let Prepared { batch, format, memory } = prepare(&shared.budgets.batches, sent, limits, config, check).await?;
+    let waits = format != config.storage_format;
     Ok(shared.store.log.append(Append {
         partition,
         batch,
-        format: if is_whole { StorageFormat::Batches } else { StorageFormat::Rows },
+        format,
         log_append_time: config.log_append_time,
         transactional_id: transactional_id.cloned(),
         begins_at_zero: version >= ADDS_PARTITIONS,
         // As a whole batch it has no keys by which a policy could go; its records are looked at when they are committed.
         role: ctx.session.principal().role().filter(|_| !waits).cloned(),
-        reservation: Box::new(reserved),
+        reservation: Box::new(memory),
     }))
 }
 
@@ -245,6 +239,9 @@ fn check_for_topic(batch: &ProducedBatch, version: i16, config: &TopicConfig, no
     if config.compacted && summary.has_null_key {
         refuse_records(batch, ErrorCode::InvalidRecord, NO_KEY, |record| record.key.is_none())?;
     }
+    if config.storage_format == StorageFormat::Rows && batch.sizes.headers > MAX_HEADERS {
+        refuse_records(batch, ErrorCode::InvalidRecord, TOO_MANY_HEADERS, |record| record.headers.len() > MAX_HEADERS)?;
+    }
     let allowed = config.timestamp_range(now_ms);
     let is_in_range = allowed.contains(&summary.min_timestamp) && allowed.contains(&summary.max_timestamp);
     if !config.log_append_time && !is_in_range {
@@ -259,6 +256,9 @@ fn check_for_topic(batch: &ProducedBatch, version: i16, config: &TopicConfig, no
 
 const NO_KEY: &str = "Compacted topic cannot accept message without key";
 const BAD_TIME: &str = "Timestamp is outside of message.timestamp.before.max.ms and message.timestamp.after.max.ms";
+const TOO_MANY_HEADERS: &str = "Record has more headers than a PostgreSQL jsonb value can hold";
+/// A jsonb array holds 256 MiB, and an empty header takes 20 bytes. Checked before gigabytes of JSON are built.
+const MAX_HEADERS: usize = (1 << 28) / 20;
 /// Records that one answer names at the most.
 const MAX_RECORD_ERRORS: usize = 100;
 

@@ -39,7 +39,7 @@ pub struct LimitsConfig {
           value_parser = clap::value_parser!(u32).range(1_024..=104_857_600))]
     pub max_other_request_bytes: u32,
 
-    /// Bytes of all Produce requests that are being read or answered, whole process
+    /// Memory for all Produce requests in progress, including their decompressed batches, in bytes
     #[arg(long, default_value_t = 268_435_456, value_name = "BYTES",
           value_parser = clap::value_parser!(u64).range(1_024..=1_099_511_627_776))]
     pub produce_memory_bytes: u64,

@@ -47,6 +47,11 @@ impl Membership {
         let _ = self.cut_off.subscribe().wait_for(|cut_off| *cut_off).await;
     }
 
+    /// Reads the clock, so it is true as soon as a frozen process resumes, before any timer has fired.
+    pub(crate) fn has_lease_expired(&self) -> bool {
+        self.tenure.borrow().is_lease_over()
+    }
+
     pub(crate) fn is_cut_off(&self) -> bool {
         *self.cut_off.borrow()
     }

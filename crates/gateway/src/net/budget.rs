@@ -7,8 +7,7 @@
 //! Produce has a budget of its own, so that neither kind of traffic can keep the other from being
 //! served.
 //!
-//! What a batch becomes when it is decompressed is bounded too: a few batches are inflated at a
-//! time, and what they came to is reserved until it is stored.
+//! Decompressed batches count against the Produce budget too: see [`BatchMemory`].
 //!
 //! A Fetch answer is held until its client has taken it. It gets a part of what is free, never all
 //! of it: clients that do not read their answers make those of others smaller at first.
@@ -17,6 +16,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use super::batch_memory::BatchMemory;
 use crate::config::LimitsConfig;
 
 /// The budgets of the process.
@@ -26,8 +26,7 @@ pub(crate) struct Budgets {
     other: Budget,
     /// Of clients that have not logged in: they may not take what others need.
     strangers: Budget,
-    inflating: Arc<Semaphore>,
-    inflated: Arc<Semaphore>,
+    pub(crate) batches: BatchMemory,
     answers: Arc<Semaphore>,
 }
 
@@ -41,10 +40,6 @@ struct Budget {
 
 /// Bytes of all requests of clients that have not logged in.
 const STRANGERS_BYTES: u64 = 16 * 1024 * 1024;
-
-/// Batches that are decompressed at the same time; each may come to `--max-request-bytes` before
-/// its size is known.
-const INFLATING: usize = 4;
 
 /// The part of the free bytes that one Fetch answer may take.
 const ANSWER_PART: usize = 8;
@@ -68,12 +63,12 @@ impl Budgets {
             let bytes = bytes(limit);
             Budget { total: bytes.available_permits(), bytes, beyond: Arc::new(Semaphore::new(1)) }
         };
+        let produce = budget(config.produce_memory_bytes);
         Self {
-            produce: budget(config.produce_memory_bytes),
+            batches: BatchMemory::new(produce.bytes.clone()),
+            produce,
             other: budget(config.other_memory_bytes),
             strangers: budget(STRANGERS_BYTES),
-            inflating: Arc::new(Semaphore::new(INFLATING)),
-            inflated: bytes(config.produce_memory_bytes),
             answers: bytes(config.fetch_memory_bytes),
         }
     }
@@ -100,11 +95,6 @@ impl Budgets {
     /// The same for one of a client that has not logged in.
     pub(crate) fn stranger(&self) -> Arriving {
         self.strangers.arriving()
-    }
-
-    /// Waits for one of the few places in which a batch may be decompressed.
-    pub(crate) async fn decompression(&self) -> Decompression {
-        Decompression { place: self.inflating.clone().acquire_owned().await.ok(), budget: self.inflated.clone() }
     }
 
     /// Waits for memory for an answer of at most `wanted` bytes.
@@ -174,26 +164,6 @@ impl AnswerMemory {
     /// Replaces what was reserved before.
     pub(crate) fn set(&self, reserved: Option<Reserved>) {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = reserved;
-    }
-}
-
-/// A place to decompress one batch in.
-#[derive(Debug)]
-pub(crate) struct Decompression {
-    place: Option<OwnedSemaphorePermit>,
-    budget: Arc<Semaphore>,
-}
-
-impl Decompression {
-    /// Gives the place back and keeps `bytes` of memory reserved instead. What is stored frees
-    /// memory for those who wait here, so they never wait for one another.
-    pub(crate) async fn keep(self, bytes: usize) -> Reserved {
-        // Batches are below `u32::MAX` (config.rs), and the semaphores are never closed: the
-        // fallbacks are for the type checker only.
-        let permits = u32::try_from(bytes).unwrap_or(u32::MAX);
-        let kept = Reserved(self.budget.clone().acquire_many_owned(permits).await.ok());
-        drop(self.place);
-        kept
     }
 }
 

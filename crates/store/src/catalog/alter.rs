@@ -10,7 +10,7 @@ use super::{
     resource::ConfigResource,
     topic::{Topic, read_configs},
 };
-use crate::{database::retry::while_contended, error::StoreError};
+use crate::{contention::retry_locked, database::retry::while_contended, error::StoreError};
 
 type Configs = BTreeMap<String, String>;
 
@@ -25,7 +25,7 @@ impl Catalog {
         name: &str,
         change: impl Fn(&Configs) -> Result<Configs, E>,
     ) -> Result<Option<Result<Arc<Topic>, E>>, StoreError> {
-        let altered = while_contended!(self.alter_topic_once(name, &change).await)?;
+        let altered = retry_locked!(self.db, self.alter_topic_once(name, &change).await)?;
         Ok(altered.map(|altered| altered.map(|topic| self.cache.remember(topic, Instant::now()))))
     }
 

@@ -24,7 +24,7 @@ statements! {
         VALUES ($1, $2, $3, $4, $5, $6, $7) RETURNING {columns}";
 
     /// ($1 name) → the topic, its row locked as by `lock_topic`.
-    topic_to_alter: "SELECT {columns} FROM {topic} WHERE topic_name = $1 FOR NO KEY UPDATE";
+    topic_to_alter: "SELECT {columns} FROM {topic} WHERE topic_name = $1 AND (SELECT {kafka_limit_lock_wait}()) FOR NO KEY UPDATE";
 
     /// ($1 name, $2 retention in seconds, $3 rows and $4 bytes at the most, $5 aggressive retention, $6 configuration) →
     /// the topic.

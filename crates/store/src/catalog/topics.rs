@@ -48,6 +48,7 @@ impl Catalog {
     /// [`StoreError::InvalidConfig`] for a partition count out of range.
     pub async fn grow_topic(&self, name: &str, partition_count: i32) -> Result<Option<Arc<Topic>>, StoreError> {
         check_partition_count(partition_count)?;
+        let _permit = self.db.contention().lock_waits.long_wait().await;
         let mut connection = self.db.acquire_for_coordination().await?;
         let row =
             self.statements.grow_topic().bind(name).bind(partition_count).fetch_optional(&mut *connection).await?;

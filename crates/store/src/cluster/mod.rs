@@ -7,6 +7,7 @@ mod leadership;
 mod nodes;
 mod producers;
 mod slots;
+mod stalled_sessions;
 mod statements;
 
 pub(crate) use channel::Channel;
@@ -14,4 +15,5 @@ pub use handle::Cluster;
 pub use leadership::{Leadership, Node};
 pub use nodes::Heartbeat;
 pub use slots::{Slot, SlotLease, Slots};
+pub use stalled_sessions::StalledSessions;
 pub(crate) use statements::FENCE;

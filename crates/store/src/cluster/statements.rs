@@ -19,9 +19,9 @@ const CLUSTER_AND_NODES: &str = "SELECT c.leader_epoch, c.leaders, nodes.* \
      FROM {kafka_cluster} c LEFT JOIN nodes ON true ORDER BY nodes.node_id";
 
 /// For statements with a slot as $1 and its fencing as $2: no row if the slot has changed hands; else
-/// it cannot until the commit.
-pub(crate) const FENCE: &str =
-    "fence AS MATERIALIZED (SELECT slot FROM {kafka_coordinator_slot} WHERE slot = $1 AND fencing = $2 FOR KEY SHARE)";
+/// it cannot until the commit. Shortens the lock timeout: run such statements with `retry_locked!`.
+pub(crate) const FENCE: &str = "fence AS MATERIALIZED (SELECT slot FROM {kafka_coordinator_slot} \
+     WHERE slot = $1 AND fencing = $2 AND (SELECT {kafka_limit_lock_wait}()) FOR KEY SHARE)";
 
 statements! {
     pub(super) struct ClusterStatements

@@ -21,6 +21,7 @@ pub struct AppendConfig {
     /// Connections that write records, each with one transaction at a time
     ///
     /// One more writes to partitions whose lock somebody else has had: a pgQueue client, another gateway, SQL.
+    /// While a very large batch is written, a spare writer serves other partitions on a read connection.
     #[arg(long, default_value_t = 2, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=64))]
     pub append_writers: u32,
 

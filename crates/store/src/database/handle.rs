@@ -10,7 +10,7 @@ use sqlx::{Connection, PgConnection, PgPool, Postgres, Row, pool::PoolConnection
 use tokio::{sync::OnceCell, time::timeout};
 
 use super::{encoding::Encoding, pool::PoolUse, pooler, primary::Primary, session, tables::Tables};
-use crate::{config::StoreConfig, error::StoreError};
+use crate::{config::StoreConfig, contention::Contention, error::StoreError};
 
 /// Connections to one database and the names of the tables in it; cheap to clone.
 #[derive(Clone)]
@@ -21,6 +21,7 @@ pub(crate) struct Database {
 struct Inner {
     config: StoreConfig,
     tables: Tables,
+    contention: Contention,
     primary: Primary,
     /// It never changes.
     encoding: OnceCell<Encoding>,
@@ -41,6 +42,7 @@ impl Database {
             inner: Arc::new(Inner {
                 config,
                 tables,
+                contention: Contention::default(),
                 primary,
                 encoding: OnceCell::new(),
                 pooler: OnceCell::new(),
@@ -51,6 +53,10 @@ impl Database {
 
     pub(crate) fn config(&self) -> &StoreConfig {
         &self.inner.config
+    }
+
+    pub(crate) fn contention(&self) -> &Contention {
+        &self.inner.contention
     }
 
     pub(crate) fn tables(&self) -> &Tables {

@@ -75,6 +75,10 @@ tables! {
     /// Functions of the append path.
     kafka_lock_partitions,
     kafka_wait_for_lock,
+    /// Function: (milliseconds) → true; shortens the lock timeout of the current transaction.
+    kafka_limit_lock_wait,
+    /// Function: (producer id, whether it commits); locks the rows needed to end the producer's transaction.
+    kafka_lock_transaction,
     /// Function: (flags, batch records) → how many records a row of message is.
     kafka_row_records,
     /// Function: (topic id, partition id) → where that log starts and ends.

@@ -14,7 +14,8 @@ use sqlx::PgConnection;
 
 use crate::{
     cluster::SlotLease,
-    database::{Statement, retry::while_contended},
+    contention::retry_locked,
+    database::Statement,
     error::StoreError,
     groups::Groups,
     partition::{BindPartitions, PartitionKey},
@@ -37,7 +38,7 @@ impl Groups {
     /// # Errors
     /// As every statement: nothing is leased then, or after [`StoreError::Unavailable`] nobody knows.
     pub async fn hold_partitions(&self, holds: &[PartitionHold<'_>]) -> Result<(), StoreError> {
-        while_contended!(self.hold_partitions_on(&mut *self.db.acquire_for_coordination().await?, holds).await)
+        retry_locked!(self.db, self.hold_partitions_on(&mut *self.db.acquire_for_coordination().await?, holds).await)
     }
 
     /// The same on a connection of the caller's, without the repetition after a lost race: that has
@@ -59,7 +60,7 @@ impl Groups {
     /// # Errors
     /// As [`Groups::hold_partitions`].
     pub async fn renew_partitions(&self, holds: &[PartitionHold<'_>]) -> Result<(), StoreError> {
-        while_contended!(self.renew_partitions_on(&mut *self.db.acquire_for_coordination().await?, holds).await)
+        retry_locked!(self.db, self.renew_partitions_on(&mut *self.db.acquire_for_coordination().await?, holds).await)
     }
 
     /// The same as [`Groups::hold_partitions_on`] is to [`Groups::hold_partitions`].
@@ -80,7 +81,10 @@ impl Groups {
     /// # Errors
     /// As every statement.
     pub async fn release_partitions(&self, group: &str, slot: SlotLease) -> Result<u64, StoreError> {
-        self.release_partitions_on(&mut *self.db.acquire_for_coordination().await?, group, slot).await
+        retry_locked!(
+            self.db,
+            self.release_partitions_on(&mut *self.db.acquire_for_coordination().await?, group, slot).await
+        )
     }
 
     /// The same on a connection of the caller's.

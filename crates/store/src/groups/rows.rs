@@ -3,7 +3,7 @@
 
 use sqlx::{PgConnection, Row, postgres::PgRow};
 
-use crate::{cluster::SlotLease, database::original, error::StoreError, groups::Groups};
+use crate::{cluster::SlotLease, contention::retry_locked, database::original, error::StoreError, groups::Groups};
 
 /// A group as stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,7 +58,7 @@ impl Groups {
     /// # Errors
     /// As every statement.
     pub async fn save_group(&self, group: &StoredGroup, slot: SlotLease) -> Result<bool, StoreError> {
-        self.save_group_on(&mut *self.db.acquire_for_coordination().await?, group, slot).await
+        retry_locked!(self.db, self.save_group_on(&mut *self.db.acquire_for_coordination().await?, group, slot).await)
     }
 
     /// The same on a connection of the caller's.
@@ -85,7 +85,10 @@ impl Groups {
     /// # Errors
     /// As every statement.
     pub async fn delete_group_state(&self, group_id: &str, slot: SlotLease) -> Result<Option<bool>, StoreError> {
-        self.delete_group_state_on(&mut *self.db.acquire_for_coordination().await?, group_id, slot).await
+        retry_locked!(
+            self.db,
+            self.delete_group_state_on(&mut *self.db.acquire_for_coordination().await?, group_id, slot).await
+        )
     }
 
     /// The same on a connection of the caller's.
@@ -112,7 +115,10 @@ impl Groups {
     /// # Errors
     /// As every statement. Repeating it finishes what an error interrupted.
     pub async fn delete_group(&self, group_id: &str, slot: SlotLease) -> Result<Option<DeletedGroup>, StoreError> {
-        self.delete_group_on(&mut *self.db.acquire_for_coordination().await?, group_id, slot).await
+        retry_locked!(
+            self.db,
+            self.delete_group_on(&mut *self.db.acquire_for_coordination().await?, group_id, slot).await
+        )
     }
 
     /// The same on a connection of the caller's.

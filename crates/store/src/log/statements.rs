@@ -14,6 +14,9 @@ statements! {
     /// ($1 lock key): waits for a moment until it is free, and holds it then.
     wait_for_lock: "SELECT {kafka_wait_for_lock}($1)";
 
+    /// Shortens the lock timeout for the rest of the transaction.
+    limit_lock_wait: "SELECT {kafka_limit_lock_wait}()";
+
     /// ($1 topic ids, $2 partition ids, $3 lock keys) → topic_id, partition_id, partition_count,
     /// next_seq, log_start_seq, max_timestamp, now_ms, has_transaction of each partition whose lock is now held.
     lock_partitions: "SELECT l.*, {kafka_has_transaction}(l.topic_id, l.partition_id) AS has_transaction \

@@ -81,6 +81,14 @@ row_columns! {
     batch_records: Option<i32>, Option<i32>, "kafka_batch_records", "int[]";
 }
 
+impl Row<'_> {
+    /// An upper bound: each column has a length of 4 bytes, and a number has up to 8 more.
+    pub(super) fn max_encoded_bytes(&self) -> usize {
+        let optional = self.key.map_or(0, <[u8]>::len) + self.headers.map_or(0, |json| json.0.len());
+        (ARRAYS.len() + 1) * 12 + self.routing_key.len() + self.payload.len() + optional
+    }
+}
+
 /// Rows from parameters, in a FROM clause: behind four others.
 pub(crate) static ROW_ARRAYS: LazyLock<String> = LazyLock::new(|| row_arrays(5));
 

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use bytes::Bytes;
 use clap::ValueEnum;
-use wire::batch::{ProducedBatch, Record};
+use wire::batch::{ProducedBatch, Record, Records};
 
 use super::{
     column::Json,
@@ -30,6 +30,31 @@ pub(crate) struct Placement {
     pub(crate) format: StorageFormat,
     /// Set for LogAppendTime topics: the transaction's `now()` in milliseconds.
     pub(crate) log_append_time: Option<i64>,
+}
+
+/// A position in the rows of a batch, so that encoding can pause while rows are sent.
+pub(crate) struct RowCursor<'b> {
+    batch: &'b ProducedBatch,
+    at: Placement,
+    records: Records<'b>,
+    index: i32,
+    /// The partition's running maximum before the next row.
+    max_timestamp: i64,
+}
+
+impl<'b> RowCursor<'b> {
+    pub(crate) fn new(batch: &'b ProducedBatch, at: Placement, max_timestamp: i64) -> Self {
+        Self { batch, at, records: Records::new(&batch.records), index: 0, max_timestamp }
+    }
+
+    pub(crate) fn is_finished(&self) -> bool {
+        self.index >= self.batch.header.records_count
+    }
+
+    /// The partition's running maximum after the whole batch.
+    pub(crate) fn final_max_timestamp(&self) -> i64 {
+        self.max_timestamp.max(self.at.log_append_time.unwrap_or(self.batch.summary.max_timestamp))
+    }
 }
 
 /// Makes rows; keeps the buffers of what has to be encoded for them.
@@ -65,10 +90,11 @@ impl RowMaker {
         max_timestamp: &mut i64,
         mut take: impl FnMut(&Row<'_>),
     ) {
-        match at.format {
-            StorageFormat::Rows => self.each_record(batch, at, max_timestamp, take),
-            StorageFormat::Batches => take(&self.segment(batch, at, max_timestamp)),
+        let mut cursor = RowCursor::new(batch, at, *max_timestamp);
+        while let Some(row) = self.next_row(&mut cursor) {
+            take(&row);
         }
+        *max_timestamp = cursor.max_timestamp;
     }
 
     /// The whole batch in one row.
@@ -104,30 +130,33 @@ impl RowMaker {
         }
     }
 
-    fn each_record(
-        &mut self,
-        batch: &ProducedBatch,
-        at: Placement,
-        max_timestamp: &mut i64,
-        mut take: impl FnMut(&Row<'_>),
-    ) {
-        let header = &batch.header;
-        let is_idempotent = header.producer_id >= 0;
-        for (index, record) in (0..).zip(batch.records()) {
-            let timestamp = at.log_append_time.unwrap_or_else(|| batch.timestamp(&record));
-            let ends_batch = is_idempotent && index == header.records_count - 1;
-            take(&Row {
-                seq: at.first_seq.plus(i64::from(index)),
-                timestamp: at.log_append_time.is_none().then_some(timestamp),
-                max_timestamp: (timestamp < *max_timestamp).then_some(*max_timestamp),
-                producer_id: ends_batch.then_some(header.producer_id),
-                producer_epoch: ends_batch.then_some(header.producer_epoch),
-                base_sequence: ends_batch.then_some(header.base_sequence),
-                batch_records: ends_batch.then_some(header.records_count),
-                ..self.row(&record, at)
-            });
-            *max_timestamp = timestamp.max(*max_timestamp);
+    /// Returns the row at `cursor` and advances it.
+    #[inline]
+    pub(crate) fn next_row<'a, 'b: 'a>(&'a mut self, cursor: &mut RowCursor<'b>) -> Option<Row<'a>> {
+        if cursor.is_finished() {
+            return None;
         }
+        let RowCursor { batch, at, index, max_timestamp, .. } = *cursor;
+        let header = &batch.header;
+        if at.format == StorageFormat::Batches {
+            cursor.index = header.records_count;
+            return Some(self.segment(batch, at, &mut cursor.max_timestamp));
+        }
+        let record = cursor.records.next()?.ok()?;
+        let timestamp = at.log_append_time.unwrap_or_else(|| batch.timestamp(&record));
+        cursor.index += 1;
+        cursor.max_timestamp = timestamp.max(max_timestamp);
+        let ends_batch = header.producer_id >= 0 && cursor.is_finished();
+        Some(Row {
+            seq: at.first_seq.plus(i64::from(index)),
+            timestamp: at.log_append_time.is_none().then_some(timestamp),
+            max_timestamp: (timestamp < max_timestamp).then_some(max_timestamp),
+            producer_id: ends_batch.then_some(header.producer_id),
+            producer_epoch: ends_batch.then_some(header.producer_epoch),
+            base_sequence: ends_batch.then_some(header.base_sequence),
+            batch_records: ends_batch.then_some(header.records_count),
+            ..self.row(&record, at)
+        })
     }
 
     /// What comes from the record alone.

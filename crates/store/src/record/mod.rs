@@ -1,6 +1,7 @@
 //! Records as rows of the message table and back (storage.md D4). What a record becomes is decided
 //! here and nowhere else.
 
+mod chunk;
 mod column;
 mod columns;
 mod copy;
@@ -9,6 +10,7 @@ mod encode;
 mod headers;
 mod storage_format;
 
+pub(crate) use chunk::RowChunk;
 pub(crate) use columns::{
     AFTER_ROW_ARRAYS, ENQUEUED_MS, FIRST_SEQ, HAS_RECORDS, ONLY_ROW_ARRAYS, RECORD_COLUMNS, ROW_ARRAYS, ROW_COLUMNS,
     RecordColumns, Row, RowArrays,
@@ -16,6 +18,6 @@ pub(crate) use columns::{
 pub(crate) use copy::CopyEncoder;
 pub(crate) use decode::{RecordRow, Segment, Stored, Value};
 pub use encode::PayloadCompression;
-pub(crate) use encode::{Placement, RowMaker};
+pub(crate) use encode::{Placement, RowCursor, RowMaker};
 pub(crate) use headers::Header;
 pub use storage_format::{STORAGE_FORMAT, StorageFormat};

@@ -2,16 +2,14 @@
 //!
 //! No partition is locked for it: the records have had their seqs since they came.
 
-use sqlx::{Execute, PgConnection, Row as _, postgres::PgRow};
+use sqlx::{AssertSqlSafe, Connection, Execute, PgConnection, Row as _, postgres::PgRow};
 
-use super::{handle::Transactions, rules::Producer};
+use super::{committed_batch::CommittedBatch, handle::Transactions, rules::Producer};
 use crate::{
-    conversion::of_segment,
     database::{act_as, act_as_gateway},
     error::StoreError,
-    offset::Seq,
     partition::PartitionKey,
-    record::{CopyEncoder, Placement, RecordColumns, Row, RowArrays, RowMaker, StorageFormat, Stored},
+    record::{CopyEncoder, RecordColumns, RowChunk, RowMaker},
 };
 
 /// A large one takes longer than any other statement may. And the plans of the statements outlive the moment at which they were
@@ -19,9 +17,6 @@ use crate::{
 /// so its end needs no note in the ledger.
 const SETTINGS: &str = "SET LOCAL statement_timeout = 0; SET LOCAL enable_seqscan = off; \
     SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off; SET LOCAL pgqueue.ends_stay = 'on'";
-
-/// Rows are handed to the driver in pieces of this many bytes.
-const COPY_CHUNK: usize = 128 * 1024;
 
 impl Transactions {
     /// Within the transaction of Postgres that holds the transactional id. `role`: of the database, as which rows are written.
@@ -33,7 +28,14 @@ impl Transactions {
         commits: bool,
         role: Option<&str>,
     ) -> Result<Vec<PartitionKey>, StoreError> {
-        sqlx::raw_sql(SETTINGS).execute(&mut *connection).await?;
+        // The short lock timeout must not apply to writing records, which may wait to extend a table.
+        let (lock, limit) = (&self.db.tables().kafka_lock_transaction, self.db.config().postgres.lock_timeout);
+        let setup = format!(
+            "SELECT {lock}({}, {commits}); SET LOCAL lock_timeout = {}; {SETTINGS}",
+            producer.id,
+            limit.as_millis()
+        );
+        sqlx::raw_sql(AssertSqlSafe(setup)).execute(&mut *connection).await?;
         if commits {
             self.write_rows(connection, producer, role).await?;
         } else {
@@ -80,9 +82,15 @@ impl Transactions {
         let mut encoder = CopyEncoder::new();
         for batch in batches {
             let enqueued_us: i64 = batch.try_get("enqueued_us")?;
-            each_row(batch, columns, rows, |row| encoder.push_at(row, enqueued_us))?;
-            if encoder.len() >= COPY_CHUNK {
-                copy.send(encoder.take()).await?;
+            let committed = CommittedBatch::read(&self.db, batch, columns).await?;
+            let mut cursor = committed.cursor();
+            while let Some(row) = rows.next_row(&mut cursor) {
+                if committed.keeps(&row) {
+                    encoder.push_at(&row, enqueued_us);
+                }
+                if encoder.is_full() {
+                    encoder.flush(&mut copy).await?;
+                }
             }
         }
         copy.send(encoder.finish()).await?;
@@ -100,39 +108,21 @@ impl Transactions {
     ) -> Result<(), StoreError> {
         act_as(connection, role).await?;
         for batch in batches {
-            let mut arrays = RowArrays::default();
-            each_row(batch, columns, rows, |row| arrays.push(row))?;
-            let statement = arrays.bind(self.statements.insert_rows()).bind(batch.try_get::<&str, _>("enqueued_at")?);
-            statement.execute(&mut *connection).await.map_err(|error| StoreError::from(error).of_role())?;
+            let enqueued_at: &str = batch.try_get("enqueued_at")?;
+            let committed = CommittedBatch::read(&self.db, batch, columns).await?;
+            let mut cursor = committed.cursor();
+            let mut chunk = RowChunk::default();
+            while let Some(row) = rows.next_row(&mut cursor) {
+                if committed.keeps(&row) {
+                    chunk.push(&row);
+                }
+                if chunk.is_full() || cursor.is_finished() {
+                    let statement = chunk.take().bind(self.statements.insert_rows()).bind(enqueued_at);
+                    statement.execute(&mut *connection).await.map_err(|error| StoreError::from(error).of_role())?;
+                }
+            }
         }
+        connection.shrink_buffers();
         act_as_gateway(connection).await
     }
-}
-
-/// The rows that the records of a batch become.
-fn each_row(
-    batch: &PgRow,
-    columns: &RecordColumns,
-    rows: &mut RowMaker,
-    mut push: impl FnMut(&Row<'_>),
-) -> Result<(), StoreError> {
-    let Stored::Segment(segment) = columns.decode(batch)? else {
-        return Err(StoreError::Corrupt("a record where a transaction has a batch".to_owned()));
-    };
-    let old = of_segment(batch, &segment)?;
-    let log_start = Seq::new(batch.try_get("log_start_seq")?);
-    let mut max_timestamp = batch.try_get::<Option<i64>, _>("max_timestamp_before")?.unwrap_or(-1);
-    let at = Placement {
-        partition: PartitionKey::read(batch)?,
-        first_seq: old.first_seq,
-        format: StorageFormat::Rows,
-        log_append_time: old.log_append_time,
-    };
-    rows.each_row(&old.batch, at, &mut max_timestamp, |row| {
-        // What is deleted does not come back, but the last row, from which pgQueue's clients count on.
-        if row.seq >= log_start || row.seq == old.last_seq {
-            push(row);
-        }
-    });
-    Ok(())
 }

@@ -11,6 +11,7 @@ use super::{
     statements::TransactionStatements,
 };
 use crate::{
+    contention::retry_locked,
     database::{Database, Statement, original},
     error::StoreError,
     groups::Groups,
@@ -63,6 +64,12 @@ impl Transaction {
             state: TransactionState::named(row.try_get("state")?)?,
             timeout_ms: row.try_get("timeout_ms")?,
         })
+    }
+}
+
+impl TransactionError {
+    pub(crate) fn is_contended(&self) -> bool {
+        matches!(self, TransactionError::Store(error) if error.is_contended())
     }
 }
 
@@ -121,6 +128,15 @@ impl Transactions {
     /// # Errors
     /// [`TransactionError`]; then nothing was added.
     pub async fn add_partitions(
+        &self,
+        transactional_id: &str,
+        producer: Producer,
+        partitions: &[PartitionKey],
+    ) -> Result<(), TransactionError> {
+        retry_locked!(self.db, self.add_partitions_once(transactional_id, producer, partitions).await)
+    }
+
+    async fn add_partitions_once(
         &self,
         transactional_id: &str,
         producer: Producer,

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     cluster::SlotLease,
+    contention::retry_locked,
     database::original,
     error::StoreError,
     groups::{NewOffset, OffsetCommit},
@@ -35,6 +36,10 @@ impl Transactions {
     /// # Errors
     /// [`TransactionError`]; then none is kept.
     pub async fn keep_offsets(&self, pending: &PendingOffsets<'_>) -> Result<bool, TransactionError> {
+        retry_locked!(self.db, self.keep_offsets_once(pending).await)
+    }
+
+    async fn keep_offsets_once(&self, pending: &PendingOffsets<'_>) -> Result<bool, TransactionError> {
         let mut connection = self.db.acquire_for_coordination().await?;
         let encoding = self.db.encoding(&mut connection).await?;
         let id = encoding.stored(pending.transactional_id);

@@ -29,10 +29,12 @@ statements! {
     next_producer_id: "SELECT {kafka_new_producer_id}() AS producer_id";
 
     /// ($1 transactional id) → the transaction, which nobody else changes until the commit.
-    hold: "SELECT {columns} FROM {kafka_transaction} t WHERE t.transactional_id = $1 FOR UPDATE";
+    hold: "SELECT {columns} FROM {kafka_transaction} t WHERE t.transactional_id = $1 \
+        AND (SELECT {kafka_limit_lock_wait}()) FOR UPDATE";
 
     /// The same; others may use it, too, but nobody changes its state.
-    share: "SELECT {columns} FROM {kafka_transaction} t WHERE t.transactional_id = $1 FOR SHARE";
+    share: "SELECT {columns} FROM {kafka_transaction} t WHERE t.transactional_id = $1 \
+        AND (SELECT {kafka_limit_lock_wait}()) FOR SHARE";
 
     /// ($1 transactional id, $2 producer id, $3 its epoch, $4 the id before, $5 its epoch, $6 state, $7 time-out in ms). Its
     /// time begins when it becomes ongoing, and is told after its end, too.
@@ -45,7 +47,8 @@ statements! {
     /// ($1 transactional id, $2 producer id, $3 its epoch, $4 topic ids, $5 partition ids) → has_all: these are part of its
     /// transaction, which is ongoing. It begins, if there is none.
     begin_or_look: "WITH begun AS (UPDATE {kafka_transaction} SET state = 'Ongoing', changed_at = now(), started_at = now() \
-          WHERE transactional_id = $1 AND producer_id = $2 AND producer_epoch = $3 AND state <> 'Ongoing' RETURNING producer_id), \
+          WHERE transactional_id = $1 AND producer_id = $2 AND producer_epoch = $3 AND state <> 'Ongoing' \
+            AND (SELECT {kafka_limit_lock_wait}()) RETURNING producer_id), \
         asked AS (SELECT * FROM unnest($4::bigint[], $5::int[]) AS k(topic_id, partition_id)), \
         added AS (INSERT INTO {kafka_transaction_partition} (topic_id, partition_id, producer_id) \
           SELECT k.topic_id, k.partition_id, b.producer_id FROM asked k CROSS JOIN begun b JOIN {topic} t ON t.id = k.topic_id \
@@ -73,7 +76,8 @@ statements! {
     extend: "UPDATE {kafka_transaction_partition} p SET first_seq = coalesce(p.first_seq, k.first_seq), last_seq = k.last_seq \
         FROM unnest($1::bigint[], $2::int[], $3::bigint[], $4::bigint[], $5::bigint[]) \
           AS k(topic_id, partition_id, producer_id, first_seq, last_seq) \
-        WHERE p.topic_id = k.topic_id AND p.partition_id = k.partition_id AND p.producer_id = k.producer_id";
+        WHERE p.topic_id = k.topic_id AND p.partition_id = k.partition_id AND p.producer_id = k.producer_id \
+          AND (SELECT {kafka_limit_lock_wait}())";
 
     /// ($1 slot, $2 its fencing) → whether the gateway still has the slot.
     has_slot: "SELECT EXISTS (SELECT FROM {kafka_coordinator_slot} WHERE slot = $1 AND fencing = $2) AS has_slot";
@@ -140,7 +144,8 @@ statements! {
 
     /// ($1 producer id): offsets of pgQueue's workers are to be moved over it.
     note_aborted: "UPDATE {topic} t SET kafka_has_aborted = true FROM (SELECT t.id FROM {topic} t \
-          WHERE NOT t.kafka_has_aborted AND t.id IN (SELECT p.topic_id FROM {kafka_transaction_partition} p \
+          WHERE (SELECT {kafka_limit_lock_wait}()) \
+            AND NOT t.kafka_has_aborted AND t.id IN (SELECT p.topic_id FROM {kafka_transaction_partition} p \
             WHERE p.producer_id = $1 AND p.first_seq IS NOT NULL) ORDER BY t.id FOR NO KEY UPDATE) first WHERE t.id = first.id";
 
     /// ($1 producer id) → topic_id, partition_id of those that it has written to. An id of message is drawn so that every gateway
@@ -154,7 +159,8 @@ statements! {
     timed_out: "SELECT t.transactional_id FROM {kafka_transaction} t WHERE {is_late}";
 
     /// ($1 transactional id) → the transaction, as `hold`, if its time is up.
-    hold_late: "SELECT {columns} FROM {kafka_transaction} t WHERE t.transactional_id = $1 AND {is_late} FOR UPDATE";
+    hold_late: "SELECT {columns} FROM {kafka_transaction} t WHERE t.transactional_id = $1 AND {is_late} \
+        AND (SELECT {kafka_limit_lock_wait}()) FOR UPDATE";
 
     /// ($1 producer id, $2 topic ids, $3 partition ids) → the transaction, as `hold`, if it is ongoing in one of these.
     hold_hanging: "SELECT {columns} FROM {kafka_transaction} t WHERE t.producer_id = $1 AND t.state = 'Ongoing' \

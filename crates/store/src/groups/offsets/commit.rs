@@ -4,7 +4,7 @@ use sqlx::{PgConnection, Row};
 
 use crate::{
     cluster::SlotLease,
-    database::retry::while_contended,
+    contention::{FIRST_LOCK_WAIT_MS, retry_locked},
     error::StoreError,
     groups::Groups,
     offset::Offset,
@@ -67,7 +67,9 @@ impl Groups {
         &self,
         commit: &OffsetCommit<'_>,
     ) -> Result<Option<BTreeMap<PartitionKey, Committed>>, StoreError> {
-        while_contended!(self.commit_offsets_on(&mut *self.db.acquire_for_coordination().await?, commit).await)
+        retry_locked!(self.db, |lock_wait_ms| {
+            self.commit_within(&mut *self.db.acquire_for_coordination().await?, commit, lock_wait_ms).await
+        })
     }
 
     /// The same on a connection of the caller's, without the repetition after a lost race: that has
@@ -80,12 +82,21 @@ impl Groups {
         connection: &mut PgConnection,
         commit: &OffsetCommit<'_>,
     ) -> Result<Option<BTreeMap<PartitionKey, Committed>>, StoreError> {
+        self.commit_within(connection, commit, FIRST_LOCK_WAIT_MS).await
+    }
+
+    async fn commit_within(
+        &self,
+        connection: &mut PgConnection,
+        commit: &OffsetCommit<'_>,
+        lock_wait_ms: i32,
+    ) -> Result<Option<BTreeMap<PartitionKey, Committed>>, StoreError> {
         if commit.offsets.is_empty() {
             return Ok(Some(BTreeMap::new()));
         }
         // Most groups have no acknowledged leases, and then nothing of the messages is looked at.
         for tidies in [false, true] {
-            match self.store_offsets(connection, commit, tidies).await? {
+            match self.store_offsets(connection, commit, tidies, lock_wait_ms).await? {
                 Outcome::Partitions(partitions) => return Ok(Some(partitions)),
                 Outcome::Fenced => return Ok(None),
                 Outcome::HasAcked => {}
@@ -99,6 +110,7 @@ impl Groups {
         connection: &mut PgConnection,
         commit: &OffsetCommit<'_>,
         tidies: bool,
+        lock_wait_ms: i32,
     ) -> Result<Outcome, StoreError> {
         let encoding = self.db.encoding(connection).await?;
         let (partitions, offsets): (Vec<&PartitionKey>, Vec<&NewOffset>) = commit.offsets.iter().unzip();
@@ -116,6 +128,7 @@ impl Groups {
             .bind(offsets.iter().map(expires_after).collect::<Vec<Option<f64>>>())
             .bind(commit.slot.map(|slot| slot.slot))
             .bind(commit.slot.map(|slot| slot.fencing))
+            .bind(lock_wait_ms)
             .fetch_all(connection)
             .await?;
         let mut committed = BTreeMap::new();

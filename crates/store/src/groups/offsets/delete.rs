@@ -1,7 +1,7 @@
 use sqlx::PgConnection;
 
 use crate::{
-    database::retry::while_contended,
+    contention::retry_locked,
     error::StoreError,
     groups::Groups,
     partition::{BindPartitions, PartitionKey},
@@ -19,7 +19,8 @@ impl Groups {
         group: &str,
         partitions: &[PartitionKey],
     ) -> Result<Vec<PartitionKey>, StoreError> {
-        while_contended!(
+        retry_locked!(
+            self.db,
             self.delete_offsets_on(&mut *self.db.acquire_for_coordination().await?, group, partitions).await
         )
     }

@@ -9,4 +9,5 @@ fence AS MATERIALIZED (
     LEFT JOIN {topic} t ON t.id = k.topic_id AND t.kafka_deleted_at IS NULL
     LEFT JOIN {consumer_offset} o
         ON o.consumer_group = $1 AND o.topic_id = k.topic_id AND o.partition_id = k.partition_id
+    WHERE (SELECT {kafka_limit_lock_wait}($10))
 )

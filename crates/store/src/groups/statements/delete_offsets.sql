@@ -1,5 +1,5 @@
 WITH k AS MATERIALIZED (
-    SELECT * FROM unnest($2::bigint[], $3::int[]) AS k(topic_id, partition_id)
+    SELECT * FROM unnest($2::bigint[], $3::int[]) AS k(topic_id, partition_id) WHERE (SELECT {kafka_limit_lock_wait}())
 ), {any_acked}, tidied AS (
     SELECT topic_id, partition_id, 0 AS after_seq, 9223372036854775807 AS until_seq FROM k
 ), {remove_acked}, gone AS (

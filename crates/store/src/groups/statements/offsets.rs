@@ -38,7 +38,7 @@ statements! {
         asked_offsets = include_str!("asked_offsets.sql"), store_offsets = include_str!("store_offsets.sql");
 
     /// ($1 group, $2 topic ids, $3 partition ids, $4 offsets, $5 leader epochs, $6 metadata, $7 seconds
-    /// until they expire or null, $8 slot or null, $9 its fencing) → topic_id, partition_id, is_known,
+    /// until they expire or null, $8 slot or null, $9 its fencing, $10 lock wait in ms) → topic_id, partition_id, is_known,
     /// previous, is_owner, is_stored. Stores nothing if the group has acknowledged leases: the table of
     /// messages is not in the plan.
     commit: "WITH {asked_offsets}, {any_acked}, removed AS (SELECT WHERE false), \

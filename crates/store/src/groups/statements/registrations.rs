@@ -1,16 +1,22 @@
 use crate::database::statements;
 
+/// Fragment: the existing row for the requested registration `k`.
+const STORED: &str =
+    "SELECT FROM {consumer_registration} s WHERE s.consumer_group = k.consumer_group AND s.topic_id = k.topic_id";
+
 statements! {
     /// Of pgQueue's register of consumers.
-    pub(in crate::groups) struct RegistrationStatements;
+    pub(in crate::groups) struct RegistrationStatements where stored = STORED;
 
     /// ($1 groups, $2 topic ids, $3 seconds within which nothing is written again) → consumer_group,
-    /// topic_id of those where a pgQueue worker is.
+    /// topic_id of those where a pgQueue worker is. Skips locked rows, because one statement serves all groups.
     heartbeat: "WITH asynchronously AS MATERIALIZED (SELECT set_config('synchronous_commit', 'off', true)), \
           k AS MATERIALIZED (SELECT k.* FROM asynchronously, unnest($1::text[], $2::bigint[]) \
             AS k(consumer_group, topic_id) JOIN {topic} t ON t.id = k.topic_id AND t.kafka_deleted_at IS NULL), \
           heartbeat AS (INSERT INTO {consumer_registration} AS r (consumer_group, topic_id, kafka_heartbeat_at) \
-            SELECT consumer_group, topic_id, now() FROM k ORDER BY 1, 2 \
+            SELECT consumer_group, topic_id, now() FROM k \
+            WHERE CASE WHEN EXISTS ({stored}) THEN EXISTS ({stored} FOR NO KEY UPDATE SKIP LOCKED) \
+              ELSE EXISTS (SELECT FROM {topic} WHERE id = k.topic_id FOR KEY SHARE SKIP LOCKED) END ORDER BY 1, 2 \
             ON CONFLICT (consumer_group, topic_id) DO UPDATE SET last_heartbeat_at = now(), kafka_heartbeat_at = now() \
             WHERE r.kafka_heartbeat_at IS NULL OR r.kafka_heartbeat_at <= now() - $3 * interval '1 second') \
         SELECT consumer_group, topic_id FROM k JOIN {consumer_registration} r USING (consumer_group, topic_id) \

@@ -13,6 +13,7 @@ use tokio::{
 use tracing::Span;
 
 use super::{
+    capacity::{Capacity, RowLimit},
     memory::PartitionMemory,
     types::{Append, AppendError, Appended},
 };
@@ -30,6 +31,7 @@ pub(super) struct Pending {
     pub(super) reply: oneshot::Sender<Result<Appended, AppendError>>,
     /// Of the request that it came with, if there are traces.
     pub(super) request: Span,
+    pub(super) queued_at: Instant,
 }
 
 /// The batches of one partition that a writer has taken, with the partition's memory. Dropping it gives
@@ -42,7 +44,10 @@ pub(super) struct Work {
     /// What follows when `pending` is answered.
     pub(super) later: VecDeque<Pending>,
     pub(super) memory: PartitionMemory,
-    line: Line,
+    pub(super) line: Line,
+    /// A row that it needs may be locked. It is retried alone, so that it rolls back no other partition again.
+    pub(super) is_isolated: bool,
+    is_large: bool,
     locked_since: Option<Instant>,
     is_locked: bool,
 }
@@ -59,6 +64,16 @@ impl Work {
         self.join();
         self.is_locked = true;
         self.locked_since.get_or_insert_with(Instant::now);
+    }
+
+    /// Makes all batches of the partition pending, including those that are still queued.
+    pub(super) fn take_queued(&mut self) {
+        self.join();
+        let mut state = self.batcher.lock();
+        let Some(queue) = state.queues.get_mut(&self.partition) else { return };
+        let mut queued = std::mem::take(&mut queue.pending);
+        state.bytes -= queued.iter().map(Pending::bytes).sum::<usize>();
+        self.pending.append(&mut queued);
     }
 
     /// For how long the partition's lock has been somebody else's.
@@ -86,6 +101,7 @@ struct Queue {
     pending: VecDeque<Pending>,
     memory: PartitionMemory,
     with_writer: bool,
+    is_isolated: bool,
     /// Its lock was not free then, nor at any look since.
     locked_since: Option<Instant>,
 }
@@ -114,6 +130,8 @@ struct Waiting {
     partitions: VecDeque<PartitionKey>,
     /// How many were taken from here and are not back.
     with_writers: usize,
+    /// How many of them have a large batch.
+    large: usize,
 }
 
 #[derive(Default)]
@@ -125,6 +143,7 @@ struct State {
     bytes: usize,
     /// When the last work that was ready was taken.
     taken_at: Option<Instant>,
+    row_limit: RowLimit,
     closed: bool,
 }
 
@@ -154,6 +173,7 @@ pub(in crate::log) struct Batcher {
     wake: Notify,
     /// Wakes the one that waits for locks.
     wake_waiting: Notify,
+    wake_spare: Notify,
 }
 
 impl Batcher {
@@ -168,10 +188,11 @@ impl Batcher {
         let queue = state.queues.entry(partition).or_default();
         let was_idle = queue.pending.is_empty() && !queue.with_writer;
         let bytes = append.bytes();
-        queue.pending.push_back(Pending { append, reply, request: Span::current() });
+        queue.pending.push_back(Pending { append, reply, request: Span::current(), queued_at: Instant::now() });
         state.bytes += bytes;
         if was_idle {
             state.ready.partitions.push_back(partition);
+            self.notify_spare(&state);
             drop(state);
             self.wake.notify_last();
         }
@@ -179,6 +200,7 @@ impl Batcher {
 
     pub(super) fn close(&self) {
         self.lock().closed = true;
+        self.wake_spare.notify_one();
         self.wake.notify_last();
         self.wake_waiting.notify_one();
     }
@@ -196,6 +218,36 @@ impl Batcher {
         }
     }
 
+    /// Waits for ordinary batches in a line whose writer is busy with a large batch; `None` as for [`Batcher::take`].
+    pub(super) async fn take_spare(self: &Arc<Self>, max_bytes: usize) -> Option<Vec<Work>> {
+        loop {
+            for line in [Line::Ready, Line::Locked] {
+                let mut state = self.lock();
+                if state.has_ended() {
+                    return None;
+                }
+                let taken = if state.line(line).large > 0 { state.take(line, max_bytes, false) } else { Vec::new() };
+                if !taken.is_empty() {
+                    return Some(self.work(line, taken));
+                }
+            }
+            self.wake_spare.notified().await;
+        }
+    }
+
+    fn notify_spare(&self, state: &State) {
+        if state.ready.large + state.locked.large > 0 || state.has_ended() {
+            self.wake_spare.notify_one();
+        }
+    }
+
+    /// Sizes later transactions by the duration of one that wrote `rows`.
+    pub(super) fn record_duration(&self, rows: usize, elapsed: Duration) {
+        if let Some(limit) = RowLimit::measured(rows, elapsed) {
+            self.lock().row_limit = limit;
+        }
+    }
+
     fn turn(self: &Arc<Self>, line: Line, max_bytes: usize) -> Turn {
         let mut state = self.lock();
         if line == Line::Ready
@@ -203,7 +255,8 @@ impl Batcher {
         {
             return Turn::Pause(pause);
         }
-        let work = self.work(line, state.take(line, max_bytes));
+        let work = self.work(line, state.take(line, max_bytes, true));
+        self.notify_spare(&state);
         let ended = state.has_ended();
         let more = !state.ready.partitions.is_empty();
         drop(state);
@@ -223,6 +276,8 @@ impl Batcher {
     fn work(self: &Arc<Self>, line: Line, taken: Vec<Taken>) -> Vec<Work> {
         let work = |Taken { partition, pending, memory, locked_since }| Work {
             batcher: Arc::clone(self),
+            is_isolated: false,
+            is_large: pending.front().is_some_and(Pending::is_large),
             partition,
             pending,
             later: VecDeque::new(),
@@ -237,11 +292,13 @@ impl Batcher {
     fn put_back(&self, work: &mut Work) {
         let mut state = self.lock();
         state.line(work.line).with_writers -= 1;
+        state.line(work.line).large -= usize::from(work.is_large);
         state.bytes += work.pending.iter().map(Pending::bytes).sum::<usize>();
         let Entry::Occupied(mut entry) = state.queues.entry(work.partition) else { return };
         let queue = entry.get_mut();
         queue.memory = std::mem::take(&mut work.memory);
         queue.with_writer = false;
+        queue.is_isolated = work.is_isolated && work.is_locked;
         queue.locked_since = work.locked_since.filter(|_| work.is_locked);
         for pending in work.pending.drain(..).rev() {
             queue.pending.push_front(pending);
@@ -251,6 +308,7 @@ impl Batcher {
         if !is_empty {
             state.line(line).partitions.push_back(work.partition);
         }
+        self.notify_spare(&state);
         let has_ended = state.has_ended();
         drop(state);
         if has_ended || !is_empty && line == Line::Ready {
@@ -293,6 +351,10 @@ impl Batcher {
 }
 
 impl Pending {
+    fn is_large(&self) -> bool {
+        self.append.is_large()
+    }
+
     fn bytes(&self) -> usize {
         self.append.bytes()
     }
@@ -320,32 +382,31 @@ impl State {
             && [&self.ready, &self.locked].iter().all(|line| line.partitions.is_empty() && line.with_writers == 0)
     }
 
-    /// Takes partitions of a line up to `max_bytes` of records, the first batch in any case.
-    fn take(&mut self, line: Line, max_bytes: usize) -> Vec<Taken> {
-        let mut taken = Vec::new();
-        let mut bytes = 0;
-        while bytes < max_bytes
+    /// Takes the batches of a line that fit into one transaction. Partitions that do not fit keep their positions.
+    fn take(&mut self, line: Line, max_bytes: usize, accepts_large: bool) -> Vec<Taken> {
+        let (mut taken, mut skipped) = (Vec::new(), Vec::new());
+        let mut capacity = Capacity::new(max_bytes, self.row_limit, accepts_large);
+        while !capacity.is_full()
             && let Some(partition) = self.line(line).partitions.pop_front()
         {
             let Some(queue) = self.queues.get_mut(&partition) else { continue };
-            let mut pending = VecDeque::new();
-            while let Some(next) = queue.pending.front() {
-                let size = next.bytes();
-                if bytes + size > max_bytes && bytes > 0 {
-                    break;
-                }
-                bytes += size;
-                pending.extend(queue.pending.pop_front());
-            }
-            if pending.is_empty() {
-                self.line(line).partitions.push_front(partition);
-                break;
+            let may_join = taken.is_empty() || !queue.is_isolated;
+            let count = queue.pending.iter().take_while(|next| may_join && capacity.admit(&next.append)).count();
+            if count == 0 {
+                skipped.push(partition);
+                continue;
             }
             queue.with_writer = true;
-            let memory = std::mem::take(&mut queue.memory);
+            let (pending, memory) = (queue.pending.drain(..count).collect(), std::mem::take(&mut queue.memory));
             taken.push(Taken { partition, pending, memory, locked_since: queue.locked_since });
+            if queue.is_isolated {
+                break;
+            }
         }
-        self.bytes -= bytes;
+        skipped.into_iter().rev().for_each(|partition| self.line(line).partitions.push_front(partition));
+        self.bytes -= capacity.bytes;
+        self.line(line).large +=
+            taken.iter().filter(|item| item.pending.front().is_some_and(Pending::is_large)).count();
         self.line(line).with_writers += taken.len();
         if !taken.is_empty() && line == Line::Ready {
             self.taken_at = Some(Instant::now());

@@ -6,6 +6,7 @@
 //! of their arrival and its lock is never contended within a gateway.
 
 mod batcher;
+mod capacity;
 mod insert;
 mod memory;
 mod placing;

@@ -22,9 +22,10 @@ impl Log {
     pub fn spawn_writers(&self) -> JoinSet<()> {
         let mut writers = JoinSet::new();
         for _ in 0..self.db.config().append.append_writers.max(1) {
-            writers.spawn(supervise(self.clone(), Line::Ready));
+            writers.spawn(supervise(self.clone(), Some(Line::Ready)));
         }
-        writers.spawn(supervise(self.clone(), Line::Locked));
+        writers.spawn(supervise(self.clone(), Some(Line::Locked)));
+        writers.spawn(supervise(self.clone(), None));
         writers
     }
 
@@ -41,7 +42,7 @@ impl Log {
 }
 
 /// A panic is a bug, but not the end of the writer: what it had taken is given back by its drop.
-async fn supervise(log: Log, line: Line) {
+async fn supervise(log: Log, line: Option<Line>) {
     while AssertUnwindSafe(writer::run(log.clone(), line)).catch_unwind().await.is_err() {
         tracing::error!("a writer panicked and is started again; its producers are told to try again");
     }

@@ -4,6 +4,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     sync::Arc,
+    time::Duration,
 };
 
 use sqlx::{Connection, Execute, PgConnection, Row};
@@ -20,13 +21,13 @@ use crate::{
     log::Log,
     offset::Seq,
     partition::{BindPartitions, PartitionKey},
-    record::{CopyEncoder, Placement, RowArrays, RowMaker},
+    record::{CopyEncoder, Placement, RowChunk, RowCursor, RowMaker},
     transactions::{Members, Producer, Written},
 };
 
-/// Rows are handed to the driver in pieces of this many bytes, so that Postgres parses one while
-/// the next is encoded.
-const COPY_CHUNK: usize = 128 * 1024;
+/// A pause between the chunks of a batch with very many rows, shorter than PostgreSQL needs to insert one. Yielding alone
+/// starves tasks that yield often, such as the SCRAM authentication of a new connection.
+const CHUNK_PAUSE: Duration = Duration::from_millis(1);
 
 /// A partition's part in the transaction.
 pub(super) struct Part {
@@ -37,7 +38,7 @@ pub(super) struct Part {
 /// What became of a partition's batches.
 pub(super) enum Outcome {
     Written(Part),
-    /// Nothing: others have appended since the gateway last did.
+    /// Nothing: others have appended since the gateway last did, or another partition caused a rollback.
     Changed,
     /// Nothing: somebody else has the partition's lock.
     Locked,
@@ -69,7 +70,16 @@ pub(super) async fn transaction(
     if let Some(first) = work.first().filter(|_| waits) {
         log.state.statements.wait_for_lock().bind(first.partition.lock_key()).execute(&mut *tx).await?;
     }
-    let parts = append_on(log, &mut tx, work).await?;
+    work.iter_mut().for_each(|item| item.is_isolated = false);
+    let parts = match append_on(log, &mut tx, work).await {
+        Err(_) if work.iter().any(|item| item.is_isolated) => {
+            tx.rollback().await?;
+            work.iter_mut().for_each(|item| item.memory.forget());
+            let outcome = |item: &Work| if item.is_isolated { Outcome::Locked } else { Outcome::Changed };
+            return Ok(work.iter().map(outcome).collect());
+        }
+        parts => parts?,
+    };
     tx.commit().await?;
     Ok(parts.into_iter().map(|part| part.map_or(Outcome::Locked, Outcome::Written)).collect())
 }
@@ -91,7 +101,14 @@ async fn append_on(
     }
     if parts.iter().flatten().any(|part| part.placing.has_writes()) {
         copy(log, connection, work, &parts).await?;
-        log.transactions.note_written(connection, &written(work, &parts)).await?;
+        let written = written(work, &parts);
+        let noted = log.transactions.note_written(connection, &written).await;
+        if noted.as_ref().is_err_and(StoreError::is_contended) {
+            for item in work {
+                item.is_isolated = written.iter().any(|written| written.partition == item.partition);
+            }
+        }
+        noted?;
     }
     Ok(parts)
 }
@@ -174,7 +191,9 @@ async fn place(
     }
     let next_seq = item.memory.compare(locked.next_seq, locked.max_timestamp);
     if next_seq > locked.next_seq {
-        log.raise_end(connection, item.partition, next_seq, locked.next_seq).await?;
+        log.state.statements.limit_lock_wait().execute(&mut *connection).await?;
+        let raised = log.raise_end(connection, item.partition, next_seq, locked.next_seq).await;
+        raised.inspect_err(|error| item.is_isolated = error.is_contended())?;
     }
     let producers = &mut item.memory.producers;
     let producer_ids = item.pending.iter().map(|pending| pending.append.batch.header.producer_id);
@@ -204,29 +223,56 @@ async fn copy(
     let statement = log.state.statements.copy_rows().sql();
     let mut copy = connection.copy_in_raw(statement.as_str()).await?;
     let mut encoder = CopyEncoder::new();
-    let mut of_roles: BTreeMap<Arc<str>, RowArrays> = BTreeMap::new();
+    let mut of_roles: BTreeMap<Arc<str>, Vec<RowCursor<'_>>> = BTreeMap::new();
     for (item, part) in work.iter_mut().zip(parts) {
         let Some(Part { placing, at }) = part else { continue };
         for (append, first_seq) in placing.writes(&item.pending) {
             let log_append_time = at.time_ms.filter(|_| append.log_append_time);
             let placement = Placement { partition: item.partition, first_seq, format: append.format, log_append_time };
-            let mut arrays = append.role.as_ref().map(|role| of_roles.entry(Arc::clone(role)).or_default());
-            rows.each_row(&append.batch, placement, &mut item.memory.max_timestamp, |row| match &mut arrays {
-                Some(arrays) => arrays.push(row),
-                None => encoder.push(row),
-            });
-            if encoder.len() >= COPY_CHUNK {
-                copy.send(encoder.take()).await?;
+            let mut cursor = RowCursor::new(&append.batch, placement, item.memory.max_timestamp);
+            item.memory.max_timestamp = cursor.final_max_timestamp();
+            if let Some(role) = &append.role {
+                of_roles.entry(Arc::clone(role)).or_default().push(cursor);
+                continue;
+            }
+            while let Some(row) = rows.next_row(&mut cursor) {
+                encoder.push(&row);
+                if encoder.is_full() {
+                    encoder.flush(&mut copy).await?;
+                    if append.has_many_rows() {
+                        tokio::time::sleep(CHUNK_PAUSE).await;
+                    }
+                }
             }
         }
     }
     copy.send(encoder.finish()).await?;
     copy.finish().await?;
-    for (role, arrays) in of_roles {
-        act_as(connection, &role).await?;
-        let inserted = arrays.bind(log.state.statements.insert_rows_of_role()).execute(&mut *connection).await;
-        inserted.map_err(|error| StoreError::from(error).of_role())?;
-        act_as_gateway(connection).await?;
+    for (role, cursors) in of_roles {
+        insert_as(log, connection, &role, cursors, &mut rows).await?;
     }
     Ok(())
+}
+
+async fn insert_as(
+    log: &Log,
+    connection: &mut PgConnection,
+    role: &str,
+    cursors: Vec<RowCursor<'_>>,
+    rows: &mut RowMaker,
+) -> Result<(), StoreError> {
+    act_as(connection, role).await?;
+    let mut chunk = RowChunk::default();
+    let mut cursors = cursors.into_iter();
+    while let Some(mut cursor) = cursors.next() {
+        while let Some(row) = rows.next_row(&mut cursor) {
+            chunk.push(&row);
+            if chunk.is_full() || cursor.is_finished() && cursors.as_slice().is_empty() {
+                let statement = chunk.take().bind(log.state.statements.insert_rows_of_role());
+                statement.execute(&mut *connection).await.map_err(|error| StoreError::from(error).of_role())?;
+            }
+        }
+    }
+    connection.shrink_buffers();
+    act_as_gateway(connection).await
 }

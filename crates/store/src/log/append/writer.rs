@@ -30,22 +30,40 @@ const MAX_CONTENDED_ROUNDS: u32 = 8;
 /// 30 s after which a client gives up the connection, and with it what else it has asked there.
 const LONGEST_LOCK: Duration = Duration::from_secs(10);
 
+/// The same limit while produce memory is low: waiting batches would keep other topics' requests from being read.
+const LONGEST_LOCK_ON_LOW_MEMORY: Duration = Duration::from_millis(400);
+
+/// The minimum interval between attempts on locked partitions. A locked topic row is skipped, not waited for.
+const LOCK_POLL: Duration = Duration::from_millis(20);
+
 /// Pauses between two attempts to connect.
 const FIRST_PAUSE: Duration = Duration::from_millis(75);
 const LONGEST_PAUSE: Duration = Duration::from_millis(600);
 
-/// Writes what stands in a line, until nothing comes any more.
-pub(super) async fn run(log: Log, line: Line) {
-    let mut writer = Writer { log, line, connection: None, backoff: None };
+/// Writes what stands in a line, until nothing comes any more. The spare writer has no line of its own.
+pub(super) async fn run(log: Log, line: Option<Line>) {
+    let batcher = Arc::clone(&log.state.batcher);
+    let mut writer = Writer { log, line: Line::Ready, is_spare: line.is_none(), connection: None, backoff: None };
     let max_bytes = writer.log.db.config().append.append_transaction_bytes as usize;
-    while let Some(work) = writer.log.state.batcher.take(line, max_bytes).await {
+    loop {
+        let work = match line {
+            Some(line) => batcher.take(line, max_bytes).await,
+            None => batcher.take_spare(max_bytes).await,
+        };
+        let Some(work) = work else { return };
+        writer.line = work.first().map_or(Line::Ready, |item| item.line);
         writer.write(work).await;
+        if writer.is_spare {
+            writer.connection = None;
+        }
     }
 }
 
 struct Writer {
     log: Log,
     line: Line,
+    /// Rarely needed, so it borrows a read connection for each write.
+    is_spare: bool,
     /// With the time of its last use.
     connection: Option<(PoolConnection<Postgres>, Instant)>,
     /// Pauses between attempts to connect; `None` while the last one succeeded.
@@ -62,8 +80,15 @@ impl Writer {
         let mut parts = vec![work];
         while let Some(mut part) = parts.pop() {
             let span = span(&part);
+            let start = Instant::now();
             let unfinished = match self.store(&mut part).instrument(span).await {
-                Ok(placed) => self.answer(part, placed),
+                Ok(placed) => {
+                    self.log.state.batcher.record_duration(written_rows(&part, &placed), start.elapsed());
+                    if self.line == Line::Locked && placed.iter().all(|outcome| matches!(outcome, Outcome::Locked)) {
+                        tokio::time::sleep_until((start + LOCK_POLL).into()).await;
+                    }
+                    self.answer(part, placed)
+                }
                 Err(error) if !error.may_lie_in_one_row() => {
                     part.extend(parts.drain(..).flatten());
                     part.iter_mut().for_each(Work::join);
@@ -88,6 +113,10 @@ impl Writer {
         let limit = self.log.db.config().append.append_timeout;
         let (start, mut round) = (Instant::now(), 0);
         loop {
+            if self.is_fenced(work) {
+                work.iter_mut().for_each(Work::take_queued);
+                return Err(StoreError::Unavailable("this gateway was frozen or its lease has expired".to_owned()));
+            }
             let mut connection = self.connect().await?;
             let outcome = timeout(limit, self.write_on(&mut connection, work)).await;
             let outcome = outcome.unwrap_or_else(|_| Err(StoreError::Unavailable("the append timed out".into())));
@@ -108,6 +137,11 @@ impl Writer {
             }
             round += 1;
         }
+    }
+
+    fn is_fenced(&self, work: &[Work]) -> bool {
+        let oldest = work.iter().filter_map(|item| item.pending.front()).map(|pending| pending.queued_at).min();
+        self.log.db.contention().limits.get().zip(oldest).is_some_and(|(limits, oldest)| limits.is_fenced(oldest))
     }
 
     async fn write_on(&self, connection: &mut PgConnection, work: &mut [Work]) -> Result<Vec<Outcome>, StoreError> {
@@ -136,7 +170,9 @@ impl Writer {
             }
             drop(connection.detach());
         }
-        match self.log.db.acquire_for_appends().await {
+        let db = &self.log.db;
+        let acquired = if self.is_spare { db.acquire_for_reads().await } else { db.acquire_for_appends().await };
+        match acquired {
             Ok(connection) => {
                 self.backoff = None;
                 Ok(connection)
@@ -235,14 +271,22 @@ impl Writer {
     /// Leaves partitions to the writer that waits for their locks, in this order, but for those that were
     /// waited for long enough. Returns as [`Writer::refuse`].
     fn set_aside(&self, locked: Vec<Work>) -> Vec<Work> {
+        if locked.is_empty() {
+            return locked;
+        }
+        let is_memory_low = self.log.db.contention().limits.get().is_some_and(|limits| limits.is_memory_low());
         let limit = self.log.state.lock_limit.get().copied().unwrap_or(LONGEST_LOCK);
         let limit = limit.min(self.log.db.config().append.append_timeout);
-        let (given_up, patient) = locked.into_iter().partition::<Vec<Work>, _>(|item| item.locked_for() >= limit);
+        let limit = if is_memory_low { limit.min(LONGEST_LOCK_ON_LOW_MEMORY) } else { limit };
+        let (mut given_up, patient) = locked.into_iter().partition::<Vec<Work>, _>(|item| item.locked_for() >= limit);
         patient.into_iter().for_each(Work::requeue);
         if given_up.is_empty() {
             return given_up;
         }
-        let reason = format!("somebody else has had the lock of the partition for {limit:?}");
+        if is_memory_low {
+            given_up.iter_mut().for_each(Work::take_queued);
+        }
+        let reason = format!("another session has locked the partition, or a row that it needs, for {limit:?}");
         self.refuse(given_up, StoreError::Contended(reason))
     }
 
@@ -252,7 +296,9 @@ impl Writer {
         let written = part.placing.writes(&item.pending).map(|(append, _)| append.batch.header.records_count);
         let bytes = part.placing.writes(&item.pending).map(|(append, _)| append.bytes()).sum();
         state.counters.written(written, bytes);
-        if state.waiters.has_reader_at_end(item.partition) {
+        // Caching a large batch would copy it outside the memory budget and evict the entries of other partitions.
+        let is_large = item.pending.iter().any(|pending| pending.append.is_large());
+        if !is_large && state.waiters.has_reader_at_end(item.partition) {
             state.tail.insert(item.partition, part.ranges(&item.pending, self.log.cluster.leader_epoch()));
         }
         let (start, high) = (part.at.log_start, part.placing.next_seq.offset());
@@ -261,6 +307,14 @@ impl Writer {
         state.waiters.appended(item.partition, end, bytes);
         self.log.hint(item.partition);
     }
+}
+
+fn written_rows(work: &[Work], outcomes: &[Outcome]) -> usize {
+    let rows = |(item, outcome): (&Work, &Outcome)| match outcome {
+        Outcome::Written(part) => part.placing.writes(&item.pending).map(|(append, _)| append.weight()).sum(),
+        _ => 0_usize,
+    };
+    work.iter().zip(outcomes).map(rows).sum()
 }
 
 /// Up to where logs with transactions are settled only a look after the commit can tell: one may have ended meanwhile.

@@ -1,0 +1,42 @@
+//! Applies the gateway's lease and memory budget to the store's writes.
+
+use std::{
+    sync::{Arc, Weak},
+    time::Instant,
+};
+
+use futures::future::BoxFuture;
+use store::{Reservation, WriteLimits};
+
+use crate::{background::until_the_end, context::Shared, freeze::FreezeDetector};
+
+struct GatewayLimits {
+    /// Weak, because the gateway owns the store.
+    shared: Weak<Shared>,
+    freeze: Arc<FreezeDetector>,
+}
+
+pub(crate) fn install(shared: &Arc<Shared>) {
+    let freeze = Arc::new(FreezeDetector::new());
+    shared.store.set_write_limits(GatewayLimits { shared: Arc::downgrade(shared), freeze: Arc::clone(&freeze) });
+    until_the_end(shared, async move { freeze.run().await });
+}
+
+impl WriteLimits for GatewayLimits {
+    fn is_fenced(&self, queued_at: Instant) -> bool {
+        // A gateway that shuts down stops renewing its lease but still writes the batches it has accepted.
+        let serving = self.shared.upgrade().filter(|shared| !shared.shutdown.is_ending());
+        serving.is_some_and(|shared| queued_at < self.freeze.tick() || shared.membership.has_lease_expired())
+    }
+
+    fn is_memory_low(&self) -> bool {
+        self.shared.upgrade().is_some_and(|shared| shared.budgets.batches.is_low())
+    }
+
+    fn reserve_for_commit(&self, bytes: usize) -> BoxFuture<'_, Reservation> {
+        Box::pin(async move {
+            let Some(shared) = self.shared.upgrade() else { return Box::new(()) as Reservation };
+            Box::new(shared.budgets.batches.reserve_for_commit(bytes).await)
+        })
+    }
+}

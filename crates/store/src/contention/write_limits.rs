@@ -1,0 +1,15 @@
+use std::time::Instant;
+
+use futures::future::BoxFuture;
+
+/// The conditions that a serving gateway places on writes.
+pub trait WriteLimits: Send + Sync {
+    /// Whether the gateway was frozen since `queued_at` or its lease has expired. Clients may have resent the batch elsewhere.
+    fn is_fenced(&self, queued_at: Instant) -> bool;
+
+    /// Whether batches that wait for a lock should be rejected early to free their memory.
+    fn is_memory_low(&self) -> bool;
+
+    /// Waits for memory to decompress a batch of a committing transaction. Dropping the result releases the memory.
+    fn reserve_for_commit(&self, bytes: usize) -> BoxFuture<'_, Box<dyn Send + Sync>>;
+}
