@@ -66,7 +66,7 @@ AS $$
                            THEN least((given->>'retention.ms')::numeric, 999999999999999999)::bigint END AS retention_ms,
                       CASE WHEN given->>'retention.bytes' ~ '^[+]?[0-9]+$'
                            THEN least((given->>'retention.bytes')::numeric, 999999999999999999)::bigint END AS retention_bytes,
-                      coalesce(given->>'cleanup.policy', 'delete') LIKE '%delete%' AS deletes
+                      __SCHEMA__.__PREFIX___kafka_policy_deletes(t.kafka_config, (SELECT __SCHEMA__.__PREFIX___kafka_topic_defaults())) AS deletes
                  FROM (SELECT (SELECT __SCHEMA__.__PREFIX___kafka_topic_defaults()) || t.kafka_config AS given) configs) config
          WHERE t.kafka_deleted_at IS NULL
     ), table_age AS (
@@ -86,6 +86,20 @@ AS $$
              WHERE c.oid = '__SCHEMA__.__PREFIX___message'::regclass) can_drop
 $$;
 
+-- step: a fingerprint of a topic's settings
+-- Includes kafka_has_segments because a conversion changes the size of the log.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_policy_fingerprint(topic bigint)
+RETURNS text
+LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN (SELECT hashtextextended(ROW(t.retention_max_age_seconds, t.max_rows_per_topic, t.max_total_payload_bytes,
+                       t.aggressive_retention, t.kafka_has_segments, __SCHEMA__.__PREFIX___kafka_topic_defaults() || t.kafka_config)::text, 0)
+              FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = topic);
+END
+$$;
+
 -- step: what is looked at together
 -- Of the partitions of one topic, so many as take a moment, in order; all where the topic as a whole has a limit. rules is
 -- what the next functions go by: the topic's row of _kafka_retention_policies.
@@ -94,9 +108,12 @@ RETURNS TABLE (topic_id bigint, topic_name text, first_partition int, last_parti
 LANGUAGE sql STABLE
 SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT p.topic_id, p.topic_name, k.first, least(k.first + size.partitions, p.partition_count) - 1, to_jsonb(p)
+    SELECT p.topic_id, p.topic_name, k.first, least(k.first + size.partitions, p.partition_count) - 1,
+           to_jsonb(p) || jsonb_build_object('fingerprint', __SCHEMA__.__PREFIX___kafka_policy_fingerprint(p.topic_id))
       FROM __SCHEMA__.__PREFIX___kafka_retention_policies() p
      CROSS JOIN LATERAL (SELECT CASE WHEN num_nonnulls(p.topic_bytes, p.topic_rows) > 0 THEN p.partition_count
+                                     -- About 500 MB of logs to measure in one statement.
+                                     WHEN p.partition_bytes > 10000000 THEN greatest(500000000 / p.partition_bytes, 1)::int
                                      WHEN p.is_aggressive OR p.partition_bytes IS NOT NULL THEN 50
                                      ELSE 500 END AS partitions) size
      CROSS JOIN LATERAL generate_series(0, p.partition_count - 1, size.partitions) AS k(first)
@@ -116,44 +133,6 @@ AS $$
                       WHERE r.topic_id = topic AND r.rules = by_rules), '-infinity')
 $$;
 
--- step: what is too old
--- In each range of time that the age has reached since the last look: the records up to the last one before the first that
--- is young enough. stays: there is a later row.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_too_old(
-    topic bigint, first_partition int, last_partition int, since timestamptz, too_old timestamptz)
-RETURNS TABLE (partition_id int, log_start_seq bigint, retained_seq bigint, stays boolean)
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
-DECLARE
-    part record;
-BEGIN
-    FOR part IN SELECT format('m.topic_id = $1 AND m.partition_id = k.id AND m.enqueued_at >= %L AND m.enqueued_at < %L',
-                              r.lower_at, r.upper_at) AS rows
-                  FROM __SCHEMA__.__PREFIX___kafka_time_ranges() r WHERE r.lower_at < too_old AND r.upper_at > since LOOP
-        RETURN QUERY EXECUTE format('
-            SELECT k.id, greatest(noted.log_start_seq, first.first_seq), old.enqueue_seq + 1, young.enqueue_seq IS NOT NULL
-              FROM generate_series($2, $3) AS k(id)
-              LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition noted ON noted.topic_id = $1 AND noted.partition_id = k.id
-             CROSS JOIN LATERAL (SELECT m.enqueue_seq, m.enqueued_at, m.enqueue_seq + 1
-                                        - __SCHEMA__.__PREFIX___kafka_row_records(m.kafka_flags, m.kafka_batch_records) AS first_seq
-                                   FROM __SCHEMA__.__PREFIX___message m
-                                  WHERE %1$s AND m.enqueue_seq >= coalesce(noted.log_start_seq, 1)
-                                  ORDER BY m.enqueue_seq LIMIT 1) first
-              LEFT JOIN LATERAL (SELECT m.enqueue_seq FROM __SCHEMA__.__PREFIX___message m
-                                  WHERE %1$s AND m.enqueue_seq > first.enqueue_seq AND m.enqueued_at >= $4
-                                  ORDER BY m.enqueue_seq LIMIT 1) young ON true
-             CROSS JOIN LATERAL (SELECT m.enqueue_seq FROM __SCHEMA__.__PREFIX___message m
-                                  WHERE %1$s AND m.enqueue_seq >= first.enqueue_seq
-                                    AND m.enqueue_seq < coalesce(young.enqueue_seq, 9223372036854775807)
-                                  ORDER BY m.enqueue_seq DESC LIMIT 1) old
-             WHERE first.enqueued_at < $4', part.rows)
-        USING topic, first_partition, last_partition, too_old;
-    END LOOP;
-END
-$$;
-
 -- step: how far the registered groups are with a partition
 -- The first seq that the slowest has not done, and the last that the fastest has; without groups both are NULL.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_slowest_group(topic bigint, partition int)
@@ -167,17 +146,68 @@ LANGUAGE sql STABLE AS $$
      WHERE r.topic_id = topic
 $$;
 
--- step: what is too much, or done by all groups
--- By size and number: the newest records that fit, of a topic by their age. That is exact up to 250 records a partition.
--- More are taken as 250 ranges, whose size is that of their first 40 records: a range goes when the later ones fill the
--- limit alone, and none while the limit is exceeded by less than a tenth, so that what is estimated does not go too soon.
--- A row that is a whole batch belongs to the range of its last record, and goes or stays as one.
--- Aggressively: up to the slowest registered group, not in the last `floor` before `at`, and not at all while a group is
--- past the end (STUCK_AHEAD). Only where something was written since the last look, or a group has gone on: each look at a
--- whole log opens an index of every time partition.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_too_much(
-    at timestamptz, floor interval, rules jsonb, first_partition int, last_partition int, since timestamptz)
-RETURNS TABLE (partition_id int, log_start_seq bigint, retained_seq bigint, stays boolean, reason text)
+-- step: partitions that may have something to delete
+-- A query on a whole log opens an index of every time partition, so an idle round must not run one. These probes read only
+-- the time partitions that the age limit has reached, or that have received rows, since the last round.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_retention_candidates(
+    at timestamptz, rules jsonb, first_partition int, last_partition int, since timestamptz)
+RETURNS SETOF int
+LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+AS $$
+DECLARE
+    topic   CONSTANT bigint := rules->>'topic_id';
+    max_age CONSTANT interval := rules->>'max_age';
+    part    record;
+BEGIN
+    IF coalesce(rules->>'partition_bytes', rules->>'topic_bytes', rules->>'topic_rows') IS NOT NULL THEN
+        IF since = '-infinity' THEN
+            RETURN QUERY SELECT generate_series(first_partition, last_partition);
+            RETURN;
+        END IF;
+        RETURN QUERY EXECUTE format('
+            SELECT k.id FROM generate_series($2, $3) AS k(id)
+              LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition p ON p.topic_id = $1 AND p.partition_id = k.id
+             WHERE p.measured_seq IS NULL
+                OR (SELECT true FROM __SCHEMA__.__PREFIX___message m
+                     WHERE m.topic_id = $1 AND m.partition_id = k.id AND m.enqueue_seq >= p.measured_seq AND m.enqueued_at >= %L
+                     ORDER BY m.enqueue_seq LIMIT 1)',
+            coalesce((SELECT max(r.lower_at) FROM __SCHEMA__.__PREFIX___kafka_time_ranges() r WHERE r.lower_at <= since), '-infinity'))
+        USING topic, first_partition, last_partition;
+    END IF;
+    FOR part IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_time_ranges() r
+                 WHERE r.lower_at < at - max_age AND r.upper_at > since - max_age LOOP
+        RETURN QUERY EXECUTE format('
+            SELECT k.id FROM generate_series($2, $3) AS k(id)
+              LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition p ON p.topic_id = $1 AND p.partition_id = k.id
+             WHERE (SELECT m.enqueued_at FROM __SCHEMA__.__PREFIX___message m
+                     WHERE m.topic_id = $1 AND m.partition_id = k.id AND m.enqueue_seq >= coalesce(p.log_start_seq, 1)
+                       AND m.enqueued_at >= %L AND m.enqueued_at < %L
+                     ORDER BY m.enqueue_seq LIMIT 1) < $4', part.lower_at, part.upper_at)
+        USING topic, first_partition, last_partition, at - max_age;
+    END LOOP;
+    RETURN QUERY
+    SELECT k.id FROM generate_series(first_partition, last_partition) AS k(id)
+      LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition p ON p.topic_id = topic AND p.partition_id = k.id
+     WHERE p.retention_deferred OR (rules->>'is_aggressive')::boolean AND (
+           SELECT least(s.seq - 1, coalesce(s.furthest, 0)) >= coalesce(p.log_start_seq, 1)
+             FROM __SCHEMA__.__PREFIX___kafka_slowest_group(topic, k.id) s);
+END
+$$;
+
+-- step: the new start and size of each log
+-- The limits apply in order, each to the rows that the previous one leaves: age and group progress, retention.bytes, then the
+-- topic-wide limits. All of them treat the log as ending at the first record that a transaction holds. STABLE gives every
+-- measurement the same snapshot.
+--
+-- The stored size plus the size of the new rows is an estimate, since rows may have been deleted or changed. It only decides
+-- whether to measure the whole log. A large log is measured when the estimate is a tenth over the limit, which bounds the
+-- rows read per row written. stays: a row remains from retained_seq on.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_retention_plan(
+    at timestamptz, floor interval, rules jsonb, first_partition int, last_partition int)
+RETURNS TABLE (partition_id int, log_start_seq bigint, retained_seq bigint, stays boolean, reason text, is_deferred boolean,
+    measured_seq bigint, bytes bigint, payload_bytes bigint, records bigint)
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
 SET plan_cache_mode = force_generic_plan
@@ -186,144 +216,110 @@ AS $$
 #variable_conflict use_column
 DECLARE
     topic           CONSTANT bigint := rules->>'topic_id';
+    max_age         CONSTANT interval := rules->>'max_age';
     partition_bytes CONSTANT bigint := rules->>'partition_bytes';
     topic_bytes     CONSTANT bigint := rules->>'topic_bytes';
     topic_rows      CONSTANT bigint := rules->>'topic_rows';
     is_aggressive   CONSTANT boolean := rules->>'is_aggressive';
     has_limit       CONSTANT boolean := num_nonnulls(partition_bytes, topic_bytes, topic_rows) > 0;
-    written         int[] := '{}';
-    gone_on         int[] := '{}';
+    large_topic     CONSTANT bigint := 500000;
+    large_partition CONSTANT bigint := large_topic / (rules->>'partition_count')::int;
+    since           CONSTANT timestamptz := __SCHEMA__.__PREFIX___kafka_looked_at(topic, rules);
+    candidates      int[] := ARRAY(
+        SELECT DISTINCT __SCHEMA__.__PREFIX___kafka_retention_candidates(at, rules, first_partition, last_partition, since));
 BEGIN
-    IF has_limit THEN
-        EXECUTE format('
-            SELECT array_agg(k.id) FROM generate_series($2, $3) AS k(id)
-             WHERE (SELECT m.enqueued_at FROM __SCHEMA__.__PREFIX___message m
-                     WHERE m.topic_id = $1 AND m.partition_id = k.id AND m.enqueued_at >= %L
-                     ORDER BY m.enqueue_seq DESC LIMIT 1) >= $4',
-            -- The beginning of the range of time that `since` is in.
-            coalesce((SELECT max(r.lower_at) FROM __SCHEMA__.__PREFIX___kafka_time_ranges() r WHERE r.lower_at <= since), '-infinity'))
-           INTO written USING topic, first_partition, last_partition, since;
-        IF num_nonnulls(topic_bytes, topic_rows) > 0 AND written IS NOT NULL THEN
-            written := ARRAY(SELECT generate_series(first_partition, last_partition));
-        END IF;
-    END IF;
-    IF is_aggressive THEN
-        gone_on := ARRAY(SELECT k.id FROM generate_series(first_partition, last_partition) AS k(id)
-                          CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_slowest_group(topic, k.id) s
-                           LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition noted ON noted.topic_id = topic AND noted.partition_id = k.id
-                          WHERE s.seq > coalesce(noted.log_start_seq, 1));
-    END IF;
-    IF cardinality(written || gone_on) = 0 THEN
+    IF cardinality(candidates) = 0 THEN
         RETURN;
+    ELSIF num_nonnulls(topic_bytes, topic_rows) > 0 THEN
+        candidates := ARRAY(SELECT generate_series(first_partition, last_partition));
     END IF;
     RETURN QUERY
-    WITH log AS MATERIALIZED (
-        SELECT k.id AS partition_id, s.seq AS slowest_seq, s.furthest, e.log_start_seq, last.seq + 1 AS next_seq, step.rows,
-               noted.compacted_seq IS NOT NULL AS has_gaps
-          FROM (SELECT DISTINCT unnest(written || gone_on)) AS k(id)
-          LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition noted ON noted.topic_id = topic AND noted.partition_id = k.id
-          LEFT JOIN LATERAL __SCHEMA__.__PREFIX___kafka_slowest_group(topic, k.id) s ON is_aggressive
-         CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_log_end(topic, k.id) e
-         CROSS JOIN LATERAL (SELECT m.enqueue_seq AS seq FROM __SCHEMA__.__PREFIX___message m
-                              WHERE m.topic_id = topic AND m.partition_id = k.id AND m.enqueue_seq >= e.log_start_seq
-                              ORDER BY m.enqueue_seq DESC LIMIT 1) last
-         CROSS JOIN LATERAL (SELECT (last.seq - e.log_start_seq + 250) / 250 AS rows) step
-    ), range AS (
-        -- Where 40 records of each are all there are, one look reads them.
-        SELECT l.partition_id, CASE WHEN l.has_gaps THEN read.read ELSE greatest(l.rows, read.read) END AS rows, read.*
+    WITH hold AS MATERIALIZED (
+        SELECT * FROM __SCHEMA__.__PREFIX___kafka_retention_holds(topic, at)
+    ), log AS MATERIALIZED (
+        SELECT k.id, e.start_seq, last.end_seq, least(last.end_seq, hold.seq) AS stable_seq
+          FROM unnest(candidates) AS k(id)
+         CROSS JOIN LATERAL (SELECT n.log_start_seq AS start_seq FROM __SCHEMA__.__PREFIX___kafka_log_end(topic, k.id) n OFFSET 0) e
+         CROSS JOIN LATERAL (SELECT coalesce((
+               SELECT m.enqueue_seq + 1 FROM __SCHEMA__.__PREFIX___message m
+                WHERE m.topic_id = topic AND m.partition_id = k.id AND m.enqueue_seq >= e.start_seq
+                ORDER BY m.enqueue_seq DESC LIMIT 1), e.start_seq) AS end_seq OFFSET 0) last
+          LEFT JOIN hold ON hold.partition_id = k.id
+    ), expired AS MATERIALIZED (
+        SELECT l.*, age.seq AS by_age, greatest(l.start_seq, age.seq, (
+                   -- No cut while a group is past the end of the log (STUCK_AHEAD).
+                   SELECT least(s.seq, __SCHEMA__.__PREFIX___kafka_cut_by_age(topic, l.id, l.start_seq, l.stable_seq, at - floor))
+                     FROM __SCHEMA__.__PREFIX___kafka_slowest_group(topic, l.id) s
+                    WHERE is_aggressive AND s.seq > l.start_seq AND s.furthest < l.end_seq)) AS from_seq
           FROM log l
-         CROSS JOIN LATERAL (
-               SELECT min(m.enqueue_seq + 1 - row.records) AS first_seq, max(m.enqueued_at) AS enqueued_at,
-                      sum(m.payload_bytes) AS bytes, sum(row.records) AS read
-                 FROM __SCHEMA__.__PREFIX___message m
-                CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_row_records(m.kafka_flags, m.kafka_batch_records) AS row(records)
-                WHERE m.topic_id = topic AND m.partition_id = l.partition_id AND m.enqueue_seq >= l.log_start_seq
-                  AND m.enqueue_seq < l.next_seq
-                GROUP BY (m.enqueue_seq - l.log_start_seq) / l.rows) read
-         WHERE has_limit AND l.rows <= 40
-        UNION ALL
-        -- Gaps are taken to be as many as among the first records.
-        SELECT l.partition_id, CASE WHEN NOT l.has_gaps THEN greatest(l.rows, read.read) WHEN read.read < 40 THEN read.read
-                                    ELSE l.rows * 40 / (read.last_seq - g.seq + 1) END,
-               read.first_seq, read.enqueued_at, read.bytes, read.read
-          FROM log l
-         CROSS JOIN LATERAL generate_series(l.log_start_seq, l.next_seq - 1, l.rows) AS g(seq)
-         CROSS JOIN LATERAL (
-               SELECT min(r.enqueue_seq + 1 - r.records) AS first_seq, max(r.enqueue_seq) AS last_seq,
-                      max(r.enqueued_at) AS enqueued_at, sum(r.payload_bytes) AS bytes, sum(r.records) AS read
-                 FROM (SELECT m.enqueue_seq, m.enqueued_at, m.payload_bytes,
-                              __SCHEMA__.__PREFIX___kafka_row_records(m.kafka_flags, m.kafka_batch_records) AS records
-                         FROM __SCHEMA__.__PREFIX___message m
-                        WHERE m.topic_id = topic AND m.partition_id = l.partition_id
-                          AND m.enqueue_seq >= g.seq AND m.enqueue_seq < g.seq + l.rows
-                        ORDER BY m.enqueue_seq LIMIT 40) r) read
-         WHERE has_limit AND l.rows > 40 AND read.read > 0
-    ), fitting AS (
-        -- 0: all of them, whose log may begin before its first record.
-        SELECT s.partition_id, CASE WHEN min(s.first_seq) > min(s.oldest_seq) THEN min(s.first_seq) ELSE 0 END AS seq
-          FROM (SELECT r.*, CASE WHEN r.rows > 1 THEN r.size ELSE 0 END AS spare_bytes,
-                       CASE WHEN r.rows > 1 THEN r.rows ELSE 0 END AS spare_rows,
-                       CASE WHEN r.rows > 1 THEN 1.1 ELSE 1 END AS patience,
-                       min(r.first_seq) OVER (PARTITION BY r.partition_id) AS oldest_seq,
-                       sum(r.size) OVER (PARTITION BY r.partition_id) AS all_of_partition,
-                       sum(r.size) OVER () AS all_of_topic, sum(r.rows) OVER () AS all_rows,
-                       sum(r.size) OVER (PARTITION BY r.partition_id ORDER BY r.first_seq DESC) AS of_partition,
-                       sum(r.size) OVER newest_first AS of_topic, sum(r.rows) OVER newest_first AS rows_of_topic
-                  FROM (SELECT *, range.bytes * range.rows / range.read AS size FROM range) r
-                WINDOW newest_first AS (ORDER BY r.enqueued_at DESC, r.partition_id, r.first_seq DESC)) s
-         WHERE (partition_bytes IS NULL OR s.all_of_partition <= partition_bytes * s.patience
-                OR s.of_partition - s.spare_bytes <= partition_bytes)
-           AND (topic_bytes IS NULL OR s.all_of_topic <= topic_bytes * s.patience
-                OR s.of_topic - s.spare_bytes <= topic_bytes)
-           AND (topic_rows IS NULL OR s.all_rows <= topic_rows OR s.rows_of_topic - s.spare_rows <= topic_rows)
-         GROUP BY s.partition_id
-    ), reasons AS (
-        SELECT l.*,
-               CASE WHEN has_limit THEN coalesce(fitting.seq, l.next_seq) ELSE 0 END AS by_size,
-               CASE WHEN l.slowest_seq > l.log_start_seq AND l.furthest < l.next_seq THEN least(l.slowest_seq, coalesce(
-                   (SELECT m.enqueue_seq + 1 - __SCHEMA__.__PREFIX___kafka_row_records(m.kafka_flags, m.kafka_batch_records)
-                      FROM __SCHEMA__.__PREFIX___message m
-                     WHERE m.topic_id = topic AND m.partition_id = l.partition_id
-                       AND m.enqueue_seq >= l.log_start_seq AND m.enqueued_at >= at - floor
-                     ORDER BY m.enqueue_seq LIMIT 1), l.next_seq)) ELSE 0 END AS by_groups
-          FROM log l
-          LEFT JOIN fitting USING (partition_id)
+         CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_cut_by_age(topic, l.id, l.start_seq, l.stable_seq, at - max_age) AS age(seq)
+    ), estimated AS MATERIALIZED (
+        SELECT x.*, p.measured_seq IS NULL AS is_exact, added.records > 0 AS has_grown,
+               added.bytes + coalesce(p.measured_bytes, 0) AS bytes,
+               added.payload_bytes + coalesce(p.measured_payload_bytes, 0) AS payload_bytes,
+               added.records + coalesce(p.measured_records, 0) AS records
+          FROM expired x
+          LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition p ON p.topic_id = topic AND p.partition_id = x.id
+               AND since > '-infinity' AND p.measured_seq > x.from_seq AND p.measured_seq <= x.stable_seq
+         CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_measure_log(
+               topic, x.id, coalesce(p.measured_seq, x.from_seq), CASE WHEN has_limit THEN x.stable_seq END) added
+    ), whole AS MATERIALIZED (
+        SELECT bool_or(e.has_grown) AND greatest(sum(e.payload_bytes) / topic_bytes, sum(e.records) / topic_rows)
+                   > CASE WHEN sum(e.records) > large_topic THEN 1.1 ELSE 1 END AS is_due
+          FROM estimated e
+    ), measured AS MATERIALIZED (
+        SELECT e.id, e.start_seq, e.end_seq, e.stable_seq, e.by_age, e.from_seq, e.is_exact OR m.records IS NOT NULL AS is_exact,
+               coalesce(m.bytes, e.bytes) AS bytes, coalesce(m.payload_bytes, e.payload_bytes) AS payload_bytes,
+               coalesce(m.records, e.records) AS records
+          FROM estimated e CROSS JOIN whole
+         CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_measure_log(topic, e.id, e.from_seq,
+               CASE WHEN NOT e.is_exact AND (whole.is_due OR e.has_grown
+                         AND e.bytes > partition_bytes * CASE WHEN e.records > large_partition THEN 1.1 ELSE 1 END)
+                    THEN e.stable_seq END) m
+    ), trimmed AS MATERIALIZED (
+        SELECT m.id, m.start_seq, m.end_seq, m.stable_seq, m.by_age, m.from_seq, m.is_exact,
+               coalesce(cut.seq, m.from_seq) AS kept_seq, m.bytes - freed.bytes AS bytes,
+               m.payload_bytes - freed.payload_bytes AS payload_bytes, m.records - freed.records AS records
+          FROM measured m
+         CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_cut_by_bytes(topic, m.id, m.from_seq, m.stable_seq,
+               CASE WHEN m.is_exact AND m.bytes > partition_bytes THEN m.bytes - partition_bytes END) AS cut(seq)
+         CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_measure_log(topic, m.id, m.from_seq, coalesce(cut.seq, m.from_seq)) freed
+    ), topic_cut AS MATERIALIZED (
+        SELECT cut.*
+          FROM (SELECT array_agg(t.id) AS ids, array_agg(t.kept_seq) AS from_seqs, array_agg(t.stable_seq) AS until_seqs,
+                       sum(t.payload_bytes) AS payload_bytes, sum(t.records) AS records
+                  FROM trimmed t HAVING bool_and(t.is_exact)) total
+         CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_cut_by_topic_limits(topic, total.ids, total.from_seqs, total.until_seqs,
+               total.payload_bytes - topic_bytes, total.records - topic_rows) cut
     )
-    SELECT r.partition_id, r.log_start_seq, greatest(r.by_size, r.by_groups), greatest(r.by_size, r.by_groups) < r.next_seq,
-           CASE WHEN r.by_size >= r.by_groups THEN 'size' ELSE 'done by all groups' END
-      FROM reasons r
-     WHERE greatest(r.by_size, r.by_groups) > r.log_start_seq;
+    SELECT t.id, t.start_seq, cut.seq, cut.seq < t.end_seq,
+           CASE WHEN cut.seq > t.from_seq THEN 'size' WHEN cut.seq = t.by_age THEN 'age' ELSE 'done by all groups' END,
+           t.stable_seq < t.end_seq, CASE WHEN has_limit THEN t.stable_seq END,
+           t.bytes - freed.bytes, t.payload_bytes - freed.payload_bytes, t.records - freed.records
+      FROM trimmed t
+      LEFT JOIN topic_cut c ON c.partition_id = t.id
+     CROSS JOIN LATERAL (SELECT coalesce(c.seq, t.kept_seq) AS seq) cut
+     CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_measure_log(topic, t.id, t.kept_seq, cut.seq) freed
+     ORDER BY t.id;
 END
 $$;
 
 -- step: how far the start of each log may move
--- Never past the highest row, from which pgQueue's clients count on. stays: there is a row from retained_seq on; NULL: that
--- is not known.
+-- The dry run of _kafka_move_log_starts.
 DROP FUNCTION IF EXISTS __SCHEMA__.__PREFIX___kafka_retained(timestamptz, interval);
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_retained(
     at timestamptz, floor interval, rules jsonb, first_partition int, last_partition int)
 RETURNS TABLE (partition_id int, log_start_seq bigint, retained_seq bigint, stays boolean, reason text)
-LANGUAGE plpgsql STABLE
+LANGUAGE sql STABLE
 SET search_path = pg_catalog, pg_temp
 AS $$
-#variable_conflict use_column
-DECLARE
-    topic     CONSTANT bigint := rules->>'topic_id';
-    max_age   CONSTANT interval := rules->>'max_age';
-    since     CONSTANT timestamptz := __SCHEMA__.__PREFIX___kafka_looked_at(topic, rules);
-BEGIN
-    RETURN QUERY
-    SELECT gone.partition_id, min(gone.log_start_seq), max(gone.retained_seq),
-           (array_agg(gone.stays ORDER BY gone.retained_seq DESC, gone.reason))[1],
-           (array_agg(gone.reason ORDER BY gone.retained_seq DESC, gone.reason))[1]
-      FROM (SELECT o.partition_id, o.log_start_seq, o.retained_seq, nullif(o.stays, false) AS stays, 'age' AS reason
-              FROM __SCHEMA__.__PREFIX___kafka_too_old(topic, first_partition, last_partition, since - max_age, at - max_age) o
-             UNION ALL
-            SELECT m.* FROM __SCHEMA__.__PREFIX___kafka_too_much(at, floor, rules, first_partition, last_partition, since) m) gone
-     GROUP BY gone.partition_id
-     ORDER BY gone.partition_id;
-END
+    SELECT p.partition_id, p.log_start_seq, p.retained_seq, p.stays, p.reason
+      FROM __SCHEMA__.__PREFIX___kafka_retention_plan(at, floor, rules, first_partition, last_partition) p
+     WHERE p.retained_seq > p.log_start_seq
 $$;
+
+DROP FUNCTION IF EXISTS __SCHEMA__.__PREFIX___kafka_too_old(bigint, int, int, timestamptz, timestamptz);
+DROP FUNCTION IF EXISTS __SCHEMA__.__PREFIX___kafka_too_much(timestamptz, interval, jsonb, int, int, timestamptz);
 
 -- step: log starts move
 -- Readers are told from here on. The rows may stay for a while.
@@ -340,24 +336,35 @@ AS $$
 DECLARE
     topic      CONSTANT bigint := rules->>'topic_id';
     in_batches CONSTANT boolean := rules->>'in_batches';
-    max_age    CONSTANT interval := rules->>'max_age';
-    moved      record;
+    is_current boolean;
+    planned    record;
 BEGIN
-    FOR moved IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_retained(at, floor, rules, first_partition, last_partition) LOOP
-        IF in_batches AND moved.stays IS NULL THEN
-            moved.stays := EXISTS (SELECT FROM __SCHEMA__.__PREFIX___message m
-                                    WHERE m.topic_id = topic AND m.partition_id = moved.partition_id
-                                      AND m.enqueue_seq >= moved.retained_seq AND m.enqueued_at >= at - max_age);
+    FOR planned IN SELECT p.*, p.retained_seq > p.log_start_seq AS moves
+                     FROM __SCHEMA__.__PREFIX___kafka_retention_plan(at, floor, rules, first_partition, last_partition) p LOOP
+        -- The policy may have changed since the round began.
+        is_current := coalesce(is_current, rules->>'fingerprint' = __SCHEMA__.__PREFIX___kafka_policy_fingerprint(topic));
+        IF NOT is_current THEN
+            RETURN;
         END IF;
-        INSERT INTO __SCHEMA__.__PREFIX___kafka_partition AS k (topic_id, partition_id, next_seq, log_start_seq, delete_before_seq)
-        SELECT t.id, moved.partition_id, moved.retained_seq, moved.retained_seq,
-               CASE WHEN in_batches THEN moved.retained_seq - (NOT moved.stays)::int END
-          FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = topic
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_partition AS k (topic_id, partition_id, next_seq, log_start_seq, delete_before_seq,
+            retention_deferred, measured_seq, measured_bytes, measured_payload_bytes, measured_records)
+        SELECT t.id, planned.partition_id, start.seq, start.seq,
+               CASE WHEN planned.moves AND in_batches THEN start.seq - (NOT planned.stays)::int END,
+               planned.is_deferred, planned.measured_seq, planned.bytes, planned.payload_bytes, planned.records
+          FROM __SCHEMA__.__PREFIX___topic t, (SELECT CASE WHEN planned.moves THEN planned.retained_seq ELSE 1 END AS seq) start
+         WHERE t.id = topic
         ON CONFLICT ON CONSTRAINT __PREFIX___kafka_partition_pkey DO UPDATE SET
             next_seq = greatest(k.next_seq, excluded.next_seq),
             log_start_seq = greatest(k.log_start_seq, excluded.log_start_seq),
-            delete_before_seq = greatest(k.delete_before_seq, excluded.delete_before_seq);
-        RETURN QUERY SELECT moved.partition_id, moved.log_start_seq, moved.retained_seq, moved.reason;
+            delete_before_seq = greatest(k.delete_before_seq, excluded.delete_before_seq),
+            retention_deferred = excluded.retention_deferred, measured_seq = excluded.measured_seq,
+            measured_bytes = excluded.measured_bytes, measured_payload_bytes = excluded.measured_payload_bytes,
+            measured_records = excluded.measured_records
+         WHERE planned.moves OR (k.retention_deferred, k.measured_seq, k.measured_bytes)
+               IS DISTINCT FROM (excluded.retention_deferred, excluded.measured_seq, excluded.measured_bytes);
+        IF planned.moves THEN
+            RETURN QUERY SELECT planned.partition_id, planned.log_start_seq, planned.retained_seq, planned.reason;
+        END IF;
     END LOOP;
     IF last_partition = (rules->>'partition_count')::int - 1 THEN
         INSERT INTO __SCHEMA__.__PREFIX___kafka_retention AS r (topic_id, rules, looked_at)
@@ -477,7 +484,10 @@ DECLARE
 BEGIN
     deleted := 0;
     is_done := false;
-    FOR topic IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_deleted_topic d ORDER BY d.topic_id LOOP
+    FOR topic IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_deleted_topic d
+                  -- A listed topic may exist again, for example after its row was restored.
+                  WHERE NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = d.topic_id AND t.kafka_deleted_at IS NULL)
+                  ORDER BY d.topic_id LOOP
       BEGIN
         SELECT m.partition_id, m.enqueue_seq INTO last FROM __SCHEMA__.__PREFIX___message m
          WHERE m.topic_id = topic.topic_id AND (m.partition_id, m.enqueue_seq) > (topic.partition_id, topic.deleted_seq)
@@ -663,6 +673,7 @@ DECLARE
     is_done    boolean;
     "position" timestamptz;
 BEGIN
+    PERFORM __SCHEMA__.__PREFIX___kafka_sync_effective_ages();
     PERFORM __SCHEMA__.__PREFIX___kafka_advance_workers();
     PERFORM m.* FROM __SCHEMA__.__PREFIX___kafka_retention_steps() s CROSS JOIN LATERAL
         __SCHEMA__.__PREFIX___kafka_move_log_starts(at, interval '2 minutes', s.rules, s.first_partition, s.last_partition) m;

@@ -41,6 +41,8 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
         output::print(&std::mem::take(&mut lines))?;
         let differences = declared_topics::differences(&declared, &store.catalog).await.map_err(Failure::failed)?;
         lines.extend(differences.iter().map(|difference| format!("declared    {difference}")));
+        let warnings = store.retention.warnings().await.map_err(Failure::failed)?;
+        lines.extend(warnings.iter().map(|warning| format!("warning     {warning}")));
         let lag = store.groups.lag(None).await.map_err(Failure::failed)?;
         let skipping: BTreeSet<_> =
             lag.iter().filter(|lag| lag.skips_batches).map(|lag| (&lag.topic, &lag.group)).collect();

@@ -6,7 +6,8 @@
 //!
 //! −1 is the end of the log; what is past it is OFFSET_OUT_OF_RANGE, and a topic that is only compacted is
 //! POLICY_VIOLATION (Kafka: `Partition.deleteRecordsOnLeader`). Of a partition that is named twice the further offset
-//! counts, where Kafka takes the last.
+//! counts, where Kafka takes the last. Unlike Kafka, deletion stops at the first record of an open transaction; the
+//! response has the resulting low watermark.
 
 use std::collections::{BTreeMap, HashMap};
 

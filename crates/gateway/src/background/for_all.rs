@@ -19,7 +19,7 @@ use crate::{
 
 const SLOT: i32 = 0;
 
-pub(super) const FOR_ALL: [Periodic<Shared>; 7] = [
+pub(super) const FOR_ALL: [Periodic<Shared>; 8] = [
     Periodic {
         name: "look after the time partitions",
         // A look costs little, and without a time partition for now nothing can be written.
@@ -74,7 +74,21 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 7] = [
         wake: never,
         run: |shared| Box::pin(look_for_abandoned(shared)),
     },
+    Periodic {
+        name: "check for conflicting maintenance",
+        period: |_| Duration::from_secs(3_600),
+        turn: slot_is_owned,
+        wake: never,
+        run: |shared| Box::pin(log_retention_warnings(shared)),
+    },
 ];
+
+async fn log_retention_warnings(shared: Arc<Shared>) -> Result<Next, StoreError> {
+    for warning in shared.store.retention.warnings().await? {
+        warn!("{warning}");
+    }
+    Ok(Next::InTime)
+}
 
 async fn end_old_transactions(shared: Arc<Shared>) -> Result<Next, StoreError> {
     let unused_ms = i64::from(shared.config.transactions.transactional_id_expiration_ms);

@@ -2,10 +2,10 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Instant};
 
-use sqlx::{Connection, PgConnection, types::Json};
+use sqlx::{Connection, types::Json};
 
 use super::{
-    columns::{Columns, retention_seconds, without_columns},
+    columns::{Columns, without_columns},
     handle::Catalog,
     resource::ConfigResource,
     topic::{Topic, read_configs},
@@ -88,23 +88,13 @@ impl Catalog {
             Ok(configs) => configs,
             Err(refusal) => return Ok(Err(refusal)),
         };
-        let before = self.retention_by_default(&mut transaction).await?;
+        // A trigger applies changed defaults to the topics (R__kafka_retention_columns.sql).
         let statement = match configs.is_empty() {
             true => statements.delete_configs().bind(kind).bind(name),
             false => statements.set_configs().bind(kind).bind(name).bind(Json(configs)),
         };
         statement.execute(&mut *transaction).await?;
-        let after = self.retention_by_default(&mut transaction).await?;
-        if before != after {
-            self.statements.follow_default_retention().bind(before).bind(after).execute(&mut *transaction).await?;
-        }
         transaction.commit().await?;
         Ok(Ok(()))
-    }
-
-    /// Seconds, as in pgQueue's column of each topic that says nothing itself.
-    async fn retention_by_default(&self, connection: &mut PgConnection) -> Result<i32, StoreError> {
-        let row = self.config_statements.topic_defaults().fetch_one(connection).await?;
-        Ok(retention_seconds(&Configs::new(), &read_configs(&row, "configs")?))
     }
 }

@@ -1,7 +1,8 @@
 use crate::{database::statements, record::HAS_RECORDS};
 
-/// Fragment: what `Topic::read` reads.
-const COLUMNS: &str = "id, topic_name, kafka_topic_id, partition_count, retention_max_age_seconds, \
+/// Fragment: what `Topic::read` reads. The age limit is the configured one, even while `cleanup.policy` suspends it.
+const COLUMNS: &str = "id, topic_name, kafka_topic_id, partition_count, \
+     coalesce(nullif(retention_max_age_seconds, 0), kafka_suspended_age_seconds, 0) AS retention_max_age_seconds, \
      max_rows_per_topic, max_total_payload_bytes, aggressive_retention, kafka_config, \
      (SELECT {kafka_topic_defaults}()) AS kafka_defaults, \
      floor(extract(epoch FROM created_at) * 1000)::bigint AS created_at_ms";
@@ -31,10 +32,6 @@ statements! {
     alter_topic: "UPDATE {topic} SET retention_max_age_seconds = $2, max_rows_per_topic = $3, \
           max_total_payload_bytes = $4, aggressive_retention = $5, kafka_config = $6 \
         WHERE topic_name = $1 RETURNING {columns}";
-
-    /// ($1 seconds before, $2 after): of topics that have the default.
-    follow_default_retention: "UPDATE {topic} SET retention_max_age_seconds = $2 \
-        WHERE retention_max_age_seconds = $1 AND kafka_config->>'retention.ms' IS NULL";
 
     /// ($1 name, $2 partitions) → the topic, if it had fewer; it has so many now.
     grow_topic: "UPDATE {topic} SET partition_count = $2 WHERE topic_name = $1 AND partition_count < $2 \

@@ -107,6 +107,14 @@ tables! {
     kafka_ended_time_partitions,
     kafka_is_expired,
     kafka_drop_expired,
+    kafka_retention_policies,
+    apply_retention,
+    // Functions of R__kafka_retention_columns.sql.
+    kafka_age_seconds,
+    kafka_sync_effective_ages,
+    // Functions of R__kafka_partman.sql.
+    kafka_partman_config,
+    kafka_partman_premake,
     // Functions of R__kafka_compaction.sql.
     kafka_compacted_topics,
     kafka_compact,

@@ -114,7 +114,8 @@ impl Retention {
         Ok(row.try_get::<i64, _>("advanced")?.unsigned_abs())
     }
 
-    /// Moves the start of each log to an offset, which must not be past its end; never backwards.
+    /// Moves the start of each log to an offset, which must not be past its end; never backwards, and never past the
+    /// first record of an open transaction.
     ///
     /// # Errors
     /// As every statement.
@@ -253,7 +254,7 @@ impl Retention {
     ) -> Result<Vec<ExpiredRecords>, StoreError> {
         let mut connection = self.db.acquire_for_coordination().await?;
         let mut transaction = connection.begin().await?;
-        sqlx::raw_sql("SET LOCAL statement_timeout = '10min'").execute(&mut *transaction).await?;
+        sqlx::raw_sql("SET LOCAL statement_timeout = '1h'").execute(&mut *transaction).await?;
         let statement = statement.bind(floor.as_secs_f64()).bind(&step.rules);
         let statement = statement.bind(step.first_partition).bind(step.last_partition);
         let rows = statement.fetch_all(&mut *transaction).await?;

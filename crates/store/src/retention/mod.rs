@@ -6,6 +6,7 @@ mod handle;
 mod registrations;
 mod run;
 mod statements;
+mod warnings;
 
 pub use handle::{ExpiredRecords, Retention};
 pub use registrations::Abandoned;

@@ -48,6 +48,7 @@ impl Retention {
     #[tracing::instrument(level = "trace", skip_all)]
     pub async fn apply(&self) -> Removed {
         let mut removed = Removed::default();
+        removed.note(self.row(self.statements.sync_effective_ages()).await.map(drop));
         removed.note(self.advance_workers().await);
         let (records, outcome) = self.move_log_starts(self.floor()).await;
         removed.records = records;

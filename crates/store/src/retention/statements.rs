@@ -15,6 +15,12 @@ statements! {
     move_log_starts: "SELECT partition_id, log_start_seq, retained_seq, reason \
         FROM {kafka_move_log_starts}(now(), $1 * interval '1 second', $2::jsonb, $3, $4)";
 
+    /// Corrects the age column of topics that were written without its triggers.
+    sync_effective_ages: "SELECT {kafka_sync_effective_ages}()";
+
+    /// → warning.
+    warnings: include_str!("warnings.sql");
+
     /// → how many.
     advance_workers: "SELECT {kafka_advance_workers}() AS advanced";
 
@@ -22,8 +28,9 @@ statements! {
     /// gateway looks at the logs of its readers (storage.md D11).
     delete_records: "WITH drawn AS MATERIALIZED (SELECT nextval('{message_id_seq}')) \
         INSERT INTO {kafka_partition} AS p (topic_id, partition_id, next_seq, log_start_seq, asked_before_seq) \
-        SELECT k.topic_id, k.partition_id, k.seq, k.seq, k.seq \
+        SELECT k.topic_id, k.partition_id, cut.seq, cut.seq, cut.seq \
         FROM drawn, unnest($1::bigint[], $2::int[], $3::bigint[]) AS k(topic_id, partition_id, seq) \
+        CROSS JOIN LATERAL least(k.seq, {kafka_first_open}(k.topic_id, k.partition_id)) AS cut(seq) \
         JOIN {topic} t ON t.id = k.topic_id AND t.kafka_deleted_at IS NULL ORDER BY k.topic_id, k.partition_id \
         ON CONFLICT (topic_id, partition_id) DO UPDATE SET next_seq = greatest(p.next_seq, excluded.next_seq), \
           log_start_seq = excluded.log_start_seq, asked_before_seq = excluded.asked_before_seq \

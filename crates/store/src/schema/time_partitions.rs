@@ -78,13 +78,12 @@ impl Schema {
         connection: &mut PgConnection,
     ) -> Result<TimePartitions, StoreError> {
         let now = database_time(connection).await?;
-        let partman = partman_schema(connection, self.db.tables()).await?;
+        let manager = partition_manager(connection, self.db.tables()).await?;
         let mut created = Vec::new();
-        match &partman {
-            Some(schema) => run_partman(connection, self.db.tables(), schema).await?,
-            None => created = self.create_missing(connection, now).await?,
+        match manager {
+            PartitionManager::PgPartman => premake_with_partman(connection, self.db.tables()).await?,
+            PartitionManager::Gateway => created = self.create_missing(connection, now).await?,
         }
-        let manager = if partman.is_some() { PartitionManager::PgPartman } else { PartitionManager::Gateway };
         replica_identity::ensure(connection, self.db.tables()).await?;
         let existing = existing_partitions(connection, self.db.tables()).await?;
         let covered_until = covered_until(&existing.ranges, now);
@@ -169,32 +168,20 @@ async fn free_name(connection: &mut PgConnection, tables: &Tables, from: Micros)
     Ok(free.unwrap_or(base))
 }
 
-/// The quoted schema of pg_partman, if it has message in its configuration.
-async fn partman_schema(connection: &mut PgConnection, tables: &Tables) -> Result<Option<String>, StoreError> {
-    let schema: Option<String> = sqlx::query_scalar(
-        "SELECT quote_ident(n.nspname) FROM pg_extension e JOIN pg_namespace n ON n.oid = e.extnamespace \
-          WHERE e.extname = 'pg_partman'",
-    )
-    .fetch_optional(&mut *connection)
-    .await?;
-    let Some(schema) = schema else { return Ok(None) };
-    let registered: bool = sqlx::query_scalar(AssertSqlSafe(format!(
-        "SELECT EXISTS (SELECT FROM {schema}.part_config WHERE to_regclass(parent_table) = $1::regclass)"
-    )))
-    .bind(&tables.message)
-    .fetch_one(connection)
-    .await?;
-    Ok(Some(schema).filter(|_| registered))
+async fn partition_manager(connection: &mut PgConnection, tables: &Tables) -> Result<PartitionManager, StoreError> {
+    let query = format!("SELECT config IS NOT NULL FROM {}()", tables.kafka_partman_config);
+    let is_registered: bool = sqlx::query_scalar(AssertSqlSafe(query)).fetch_one(connection).await?;
+    Ok(if is_registered { PartitionManager::PgPartman } else { PartitionManager::Gateway })
 }
 
-/// pg_partman makes what its configuration says; it knows the table by the name that it was registered with.
-async fn run_partman(connection: &mut PgConnection, tables: &Tables, schema: &str) -> Result<(), StoreError> {
-    let maintain = format!(
-        "SELECT {schema}.run_maintenance(parent_table) FROM {schema}.part_config \
-          WHERE to_regclass(parent_table) = '{}'::regclass",
-        tables.message
+/// Creates partitions with pg_partman's interval and names, and drops none. See `R__kafka_partman.sql`.
+async fn premake_with_partman(connection: &mut PgConnection, tables: &Tables) -> Result<(), StoreError> {
+    let statement = format!(
+        "SELECT pg_advisory_xact_lock({}); SELECT {}(now())",
+        advisory_key(tables, "time partitions"),
+        tables.kafka_partman_premake,
     );
-    ddl::in_transaction(connection, &maintain, DdlLimits::default()).await
+    ddl::in_transaction(connection, &statement, DdlLimits::default()).await
 }
 
 pub(super) async fn database_time(connection: &mut PgConnection) -> Result<Micros, StoreError> {

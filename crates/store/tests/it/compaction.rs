@@ -95,7 +95,7 @@ async fn limits_of_size_count_what_is_left() {
     for (seqs, left) in [(1..=50_000, 20), (1..=5_000, 10)] {
         let database = TestDatabase::new().await;
         let mut sql = database.connection().await;
-        let configs = [("cleanup.policy", "compact,delete"), ("retention.bytes", "200")];
+        let configs = [("cleanup.policy", "compact,delete"), ("retention.bytes", "400")];
         let topic = topic(&database, "t", 1, &configs, "max_rows_per_topic = 30").await;
         write(&mut sql, &topic, 0, left, seqs, 0).await;
         compact(&database, DAY).await;

@@ -7,7 +7,7 @@ use testkit::TestDatabase;
 use crate::{ADVISORY_LOCKS, number, run, texts};
 
 pub const DATAHUB_MADE: &str = include_str!("sql/datahub_made.sql");
-pub const SCRIPTS: [&str; 38] = [
+pub const SCRIPTS: [&str; 43] = [
     "V001__pgqueue.sql",
     "V002__gateway.sql",
     "V003__groups.sql",
@@ -28,6 +28,7 @@ pub const SCRIPTS: [&str; 38] = [
     "V018__content_type.sql",
     "V019__delegation_tokens.sql",
     "V020__waiting_offsets.sql",
+    "V021__retention_state.sql",
     "V022__outbox_order.sql",
     "R__functions.sql",
     "R__kafka_segments.sql",
@@ -42,7 +43,11 @@ pub const SCRIPTS: [&str; 38] = [
     "R__kafka_topic_defaults.sql",
     "R__kafka_advance_workers.sql",
     "R__kafka_compaction.sql",
+    "R__kafka_retention_columns.sql",
+    "R__kafka_retention_holds.sql",
+    "R__kafka_retention_limits.sql",
     "R__kafka_retention.sql",
+    "R__kafka_partman.sql",
     "R__records.sql",
     "R__outbox.sql",
     "R__privileges.sql",

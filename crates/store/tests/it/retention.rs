@@ -120,7 +120,7 @@ async fn a_topic_that_says_nothing_has_what_was_set_on_brokers() {
     let database = TestDatabase::new().await;
     let mut sql = database.connection().await;
     let plain = topic(&database, "plain", 1, &[], "retention_max_age_seconds = 604800").await;
-    let own = topic(&database, "own", 1, &[("retention.bytes", "100")], "retention_max_age_seconds = 86400").await;
+    let own = topic(&database, "own", 1, &[("retention.bytes", "170")], "retention_max_age_seconds = 86400").await;
     for topic in [&plain, &own] {
         write(&mut sql, topic, 0, 1..=10, 100).await;
     }
@@ -146,14 +146,13 @@ async fn the_newest_records_stay_that_fit_the_limits() {
     write(&mut sql, &payload, 0, 1..=3, 100).await;
     let store = clock(&database, 200).await;
     // Of "rows", the newest eight by time: 4 of the second partition, written in seconds 105 to 108, and the others.
-    let expected = [told("bytes", 0, 0, 5, "size"), told("rows", 0, 0, 5, "size"), told("rows", 1, 0, 1, "size")];
+    let expected = [told("bytes", 0, 0, 6, "size"), told("rows", 0, 0, 5, "size"), told("rows", 1, 0, 1, "size")];
     assert_eq!(moved(&store).await, expected);
-    // 1,003 rows of 10 bytes are taken as 201 ranges of 5. The last one alone is more than fits, and stays.
     write(&mut sql, &payload, 0, 4..=1_003, 103).await;
     assert_eq!(moved(&clock(&database, 2_000).await).await, [told("payload", 0, 0, 1_000, "size")]);
-    let patient = topic(&database, "patient", 1, &[], "max_total_payload_bytes = 9500").await;
-    write(&mut sql, &patient, 0, 1..=1_000, 103).await;
-    assert_eq!(moved(&clock(&database, 2_000).await).await, [], "an estimate may be wrong by so much");
+    let barely = topic(&database, "barely", 1, &[], "max_total_payload_bytes = 9500").await;
+    write(&mut sql, &barely, 0, 1..=1_000, 103).await;
+    assert_eq!(moved(&clock(&database, 2_000).await).await, [told("barely", 0, 0, 50, "size")]);
 }
 
 /// By the trigger `audit`, as owners of a database put one on a table.

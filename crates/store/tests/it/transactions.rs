@@ -21,6 +21,7 @@ use crate::{
 mod compacted;
 mod large;
 mod of_groups;
+mod retention;
 
 const ID: &str = "payments";
 const MINUTE: i32 = 60_000;

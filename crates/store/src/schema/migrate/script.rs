@@ -55,7 +55,7 @@ static PGQUEUE_DATAHUB: Script = script!("V001__pgqueue.datahub.sql");
 pub(super) static FIRST: [&Script; 2] = [&PGQUEUE_LEAN, &PGQUEUE_DATAHUB];
 
 /// Applied once each, in this order, after the pgQueue tables are there.
-pub(super) static VERSIONED: [Script; 20] = [
+pub(super) static VERSIONED: [Script; 21] = [
     script!("V002__gateway.sql"),
     script!("V003__groups.sql"),
     script!("V004__kafka_partition_lease.sql"),
@@ -75,11 +75,12 @@ pub(super) static VERSIONED: [Script; 20] = [
     script!("V018__content_type.sql"),
     script!("V019__delegation_tokens.sql"),
     script!("V020__waiting_offsets.sql"),
+    script!("V021__retention_state.sql"),
     script!("V022__outbox_order.sql"),
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 17] = [
+pub(super) static REPEATABLE: [Script; 21] = [
     script!("R__functions.sql"),
     script!("R__kafka_segments.sql"),
     script!("R__kafka_transactions.sql"),
@@ -93,7 +94,11 @@ pub(super) static REPEATABLE: [Script; 17] = [
     script!("R__kafka_topic_defaults.sql"),
     script!("R__kafka_advance_workers.sql"),
     script!("R__kafka_compaction.sql"),
+    script!("R__kafka_retention_columns.sql"),
+    script!("R__kafka_retention_holds.sql"),
+    script!("R__kafka_retention_limits.sql"),
     script!("R__kafka_retention.sql"),
+    script!("R__kafka_partman.sql"),
     script!("R__records.sql"),
     script!("R__outbox.sql"),
     script!("R__privileges.sql"),

@@ -1,0 +1,18 @@
+//! Detects maintenance by other programs that conflicts with topic policies (storage.md D15, D17).
+
+use sqlx::Row;
+
+use super::handle::Retention;
+use crate::error::StoreError;
+
+impl Retention {
+    /// One message for each way in which another program may delete records that a topic should retain, with the remedy.
+    ///
+    /// # Errors
+    /// If the query fails.
+    pub async fn warnings(&self) -> Result<Vec<String>, StoreError> {
+        let mut connection = self.db.acquire_for_coordination().await?;
+        let rows = self.statements.warnings().fetch_all(&mut *connection).await?;
+        rows.iter().map(|row| Ok(row.try_get("warning")?)).collect()
+    }
+}
