@@ -14,6 +14,10 @@ SET search_path = pg_catalog, pg_temp
 SET plan_cache_mode = force_generic_plan
 AS $$
 BEGIN
+    IF TG_RELID <> '__SCHEMA__.__PREFIX___message'::regclass THEN
+        RAISE EXCEPTION 'this trigger function cannot be used on table %', TG_RELID::regclass
+            USING ERRCODE = 'insufficient_privilege';
+    END IF;
     -- The end of a transaction writes the rows again at once; others that end there are not to wait for it.
     IF current_setting('pgqueue.ends_stay', true) = 'on' THEN
         RETURN NULL;
@@ -45,6 +49,10 @@ LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
+    IF TG_RELID <> '__SCHEMA__.__PREFIX___message'::regclass THEN
+        RAISE EXCEPTION 'this trigger function cannot be used on table %', TG_RELID::regclass
+            USING ERRCODE = 'insufficient_privilege';
+    END IF;
     INSERT INTO __SCHEMA__.__PREFIX___kafka_partition AS l (topic_id, partition_id, next_seq)
     SELECT t.id, p.id, e.next_seq
       FROM __SCHEMA__.__PREFIX___topic t

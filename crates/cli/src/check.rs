@@ -7,7 +7,7 @@ use gateway::{
     config::{Config, ListenerConfig, ServerConfig},
     declared_topics,
 };
-use store::{SchemaStatus, StoreConfig};
+use store::{SchemaStatus, Store, StoreConfig, StoreError};
 
 use crate::{failure::Failure, migrate, output};
 
@@ -16,7 +16,10 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
     let declared = declared_topics::read(&server.topics.declared).map_err(Failure::refused)?;
     check_certificates(&server).map_err(Failure::refused)?;
     let store = migrate::connect(&postgres)?;
-    let status = store.schema.schema_status().await.map_err(Failure::failed)?;
+    let mut status = store.schema.schema_status().await.map_err(Failure::failed)?;
+    if status.missing.is_empty() {
+        check_sequences(&store, &mut status).await?;
+    }
     let mut lines = vec![
         format!("gateway     {}", env!("CARGO_PKG_VERSION")),
         format!("PostgreSQL  {}", status.server_version),
@@ -54,6 +57,20 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
     store.close().await;
     output::print(&lines)?;
     if is_usable { Ok(()) } else { Err(Failure::failed("the database is not usable yet")) }
+}
+
+async fn check_sequences(store: &Store, status: &mut SchemaStatus) -> Result<(), Failure> {
+    match store.recovery.lagging_sequences().await {
+        Ok(lagging) => {
+            let describe = |name| format!("sequence {name} is behind the ids in its table: run migrate");
+            status.missing.extend(lagging.iter().map(describe));
+        }
+        Err(StoreError::Denied(reason)) => status.notes.push(format!(
+            "sequences were not checked ({reason}); a role that serves needs the grants in docs/postgres.md"
+        )),
+        Err(error) => return Err(Failure::failed(error)),
+    }
+    Ok(())
 }
 
 /// Where clients would come in, and where anybody could.

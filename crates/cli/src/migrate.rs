@@ -12,6 +12,8 @@ pub(crate) async fn run(postgres: PostgresConfig) -> Result<(), Failure> {
         applied => format!("schema {}: applied {}", postgres.schema, applied.join(", ")),
     }];
     lines.extend(report.time_partitions.created.iter().map(|partition| format!("made time partition {partition}")));
+    let advanced = store.recovery.advance_sequences().await.map_err(Failure::failed)?;
+    lines.extend(advanced.iter().map(|sequence| format!("advanced sequence {sequence} past the stored ids")));
     if !report.indexes_complete {
         lines.push("an index is still to be built: run this again, or serve without --no-migrate".to_owned());
     }

@@ -70,6 +70,7 @@ struct Scrape {
     connections: BTreeMap<String, u64>,
     clients: BTreeMap<String, ClientMetric>,
     log: LogCounts,
+    lost_records: u64,
     pools: Vec<PoolUse>,
     process: Process,
     reading: Arc<Reading>,
@@ -106,6 +107,7 @@ impl Metrics {
             connections: self.connections.by_software(),
             clients: self.clients.told(Instant::now()),
             log: self.store.log.counts(),
+            lost_records: self.store.recovery.lost_records(),
             pools: self.store.pools(),
             process: Process::now(),
         };
@@ -170,6 +172,8 @@ impl Scrape {
         text.counter("kafka_append_batches", "Record batches written, without repeats", [(ALONE, log.batches)])?;
         text.counter("kafka_append_records", "Records written, without repeats", [(ALONE, log.records)])?;
         text.counter("kafka_append_bytes", "Bytes of these records, decompressed", [(ALONE, log.bytes)])?;
+        let help = "Committed records that were missing after a PostgreSQL restore or failover";
+        text.counter("pgqueue_gateway_lost_records", help, [(ALONE, self.lost_records)])?;
         let queued = [(ALONE, log.queued_bytes)];
         text.gauge("kafka_append_queue_bytes", "Bytes of records that wait to be written", queued)?;
         let parked = [(ALONE, log.parked_fetches)];

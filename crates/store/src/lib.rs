@@ -3,7 +3,8 @@
 //! [`Store`] is the handle. Its parts are the rooms of this crate: [`Log`] (records of partitions),
 //! [`Groups`] (what consumer groups leave in the tables), [`Cluster`] (gateways, leadership, coordinator
 //! slots), [`Catalog`] (topics), [`Retention`] (what goes, and when), [`Transactions`] (of Kafka's producers),
-//! [`Conversion`] (stored records in another format), [`Security`] (passwords and ACLs) and [`Schema`] (tables and time
+//! [`Conversion`] (stored records in another format), [`Recovery`] (restores and failovers),
+//! [`Security`] (passwords and ACLs) and [`Schema`] (tables and time
 //! partitions). Each owns its state
 //! and is the only one to touch it; they share the [`Database`](database::Database).
 
@@ -19,6 +20,7 @@ mod log;
 mod offset;
 mod partition;
 mod record;
+mod recovery;
 mod retention;
 mod schema;
 mod security;
@@ -46,6 +48,7 @@ pub use log::{
 pub use offset::{Offset, Seq};
 pub use partition::PartitionKey;
 pub use record::{PayloadCompression, STORAGE_FORMAT, StorageFormat};
+pub use recovery::Recovery;
 pub use retention::{Abandoned, ExpiredRecords, Removed, Retention};
 pub use schema::{
     Drift, DriftReport, MigrateReport, OldestSnapshot, PartitionInterval, PartitionManager, Schema, SchemaProfile,

@@ -20,6 +20,7 @@ use crate::{
     log::{Log, LogEnd},
     offset::Offset,
     partition::PartitionKey,
+    recovery::Recovery,
     retention::{Removed, Retention},
     schema::Schema,
     security::Security,
@@ -33,6 +34,7 @@ pub struct Store {
     pub groups: Groups,
     pub cluster: Cluster,
     pub catalog: Catalog,
+    pub recovery: Recovery,
     pub retention: Retention,
     pub transactions: Transactions,
     pub conversion: Conversion,
@@ -57,10 +59,17 @@ impl Store {
     /// [`StoreError::InvalidConfig`] with the reason.
     pub fn connect(config: StoreConfig) -> Result<Store, StoreError> {
         let db = Database::new(config)?;
-        let cluster = Cluster::new(db.clone());
+        let recovery = Recovery::new(db.clone());
+        let cluster = Cluster::new(db.clone(), recovery.clone());
         let groups = Groups::new(db.clone());
-        let transactions = Transactions::new(db.clone(), groups.clone());
-        let log = Log::new(db.clone(), cluster.clone(), transactions.clone());
+        let transactions = Transactions::new(db.clone(), groups.clone(), recovery.clone());
+        let log = Log::new(db.clone(), cluster.clone(), transactions.clone(), recovery.clone());
+        let (clear_caches, raise_leader_epoch) = (log.cache_invalidator(), cluster.epoch_listener());
+        recovery.on_new_epoch(move |epoch| {
+            // In this order, so that no cached record is served in the new epoch.
+            clear_caches();
+            raise_leader_epoch(epoch);
+        });
         let forgetful = log.clone();
         let conversion = Conversion::new(db.clone());
         Ok(Store {
@@ -69,6 +78,7 @@ impl Store {
             cluster,
             catalog: Catalog::new(db.clone(), move |topic_id| forgetful.forget_topic(topic_id)),
             retention: Retention::new(db.clone(), conversion.clone()),
+            recovery,
             conversion,
             transactions,
             schema: Schema::new(db.clone()),

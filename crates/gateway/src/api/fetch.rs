@@ -13,7 +13,7 @@
 //! - A `max_wait_ms` of 200 and more may end up to 20 ms early, see [`DEADLINE_GRID`].
 //! - Two requests of one session at the same time are answered one after the other. Kafka ends the
 //!   first with INVALID_FETCH_SESSION_EPOCH.
-//! - `last_fetched_epoch` (followers, KIP-595) is not looked at.
+//! - A batch has the leader epoch in which it is read, not the one in which it was written.
 //! - Consumers are sent on to a gateway in their rack (KIP-392) by whichever they ask, not by the leader alone.
 //! - A reader of committed records is sent none of aborted transactions, so it gets no list of them. In their place comes a
 //!   control batch, over which it goes on.
@@ -25,7 +25,7 @@ use std::{sync::LazyLock, time::Duration};
 use bytes::Bytes;
 use kafka_protocol::messages::{
     BrokerId, FetchRequest, FetchResponse, TopicName,
-    fetch_response::{FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData},
+    fetch_response::{EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData},
 };
 use store::{Isolation, LogEnd, Offset, PartitionKey, ReadError, ReadLimit, Reader, StoreError, Topic};
 use tokio::time::{Instant, timeout_at};
@@ -136,6 +136,12 @@ async fn fetch(
         session.subscription.want(min_bytes);
         session.look(&ctx.shared.resolver, ctx.client()).await?;
         let read = read(ctx, session, isolation, &request.rack_id, max_bytes, deadline).await;
+        let recovery_epoch = ctx.shared.store.recovery.known_epoch();
+        if recovery_epoch > session.leader_epoch().max(0) {
+            // The positions were validated against a log that may have been truncated since.
+            session.set_leader_epoch(recovery_epoch.max(ctx.shared.store.cluster.leader_epoch()));
+            continue;
+        }
         let done = read.there as i64 >= min_bytes.min(read.limit as i64) || read.is_urgent() || session.len() == 0;
         if done || Instant::now() >= deadline || ctx.disconnected.is_cancelled() {
             return Ok(response(ctx, version, request, session, read));
@@ -202,9 +208,13 @@ impl Read {
         self.bytes > 0 && self.bytes >= self.limit
     }
 
-    /// There is something that the client must know at once: an error, or that it is to read elsewhere.
+    /// There is something that the client must know at once: an error, a truncation, or that it is to read elsewhere.
     fn is_urgent(&self) -> bool {
-        self.answers.iter().any(|(_, answer)| answer.error_code != 0 || answer.preferred_read_replica != NO_REPLICA)
+        self.answers.iter().any(|(_, answer)| {
+            answer.error_code != 0
+                || answer.preferred_read_replica != NO_REPLICA
+                || answer.diverging_epoch.end_offset >= 0
+        })
     }
 }
 
@@ -294,6 +304,16 @@ async fn read_partition(
     is_compacted: bool,
     isolation: Isolation,
 ) -> (PartitionData, bool) {
+    let fetched_in = (key, partition.last_fetched_epoch);
+    match ctx.shared.store.recovery.epoch_ends([fetched_in]).await.map(|ends| ends.get(&fetched_in).copied()) {
+        // KIP-595: truncation detection without an OffsetForLeaderEpoch request.
+        Ok(Some(epoch_end)) if epoch_end < partition.offset => {
+            let diverging = EpochEndOffset::default().with_epoch(fetched_in.1).with_end_offset(epoch_end.get());
+            return (answered(partition.index, end, Bytes::new()).with_diverging_epoch(diverging), false);
+        }
+        Ok(_) => {}
+        Err(error) => return (without_records(partition.index, code(ctx, &error), None), false),
+    }
     let reader = Reader { isolation, role: ctx.session.principal().role().map(|role| &**role) };
     match ctx.shared.store.log.fetch(key, partition.offset, limit, end, is_compacted, reader).await {
         Ok(fetched) => (answered(partition.index, fetched.end, fetched.records), fetched.is_cut),

@@ -1,8 +1,8 @@
 //! OffsetForLeaderEpoch: where a leader epoch ended, so that a consumer can detect truncation
 //! (KIP-320).
 //!
-//! The log is never truncated, whichever gateway leads: what was read in any epoch is still there. So
-//! every epoch up to the present one ends at the log end, as Kafka says of the present one. Asking for
+//! Only a restore or failover of PostgreSQL truncates a log, never a change of the leading gateway. So an epoch
+//! ends at the start offset of the next recovery (storage.md D20), or else at the log end. Asking for
 //! an epoch that does not exist gives (−1, −1) without an error (Kafka:
 //! `Partition.lastOffsetForLeaderEpoch`); clients take that for a truncation, so an epoch that only
 //! another gateway may know is looked up first.
@@ -14,7 +14,7 @@ use kafka_protocol::messages::{
     offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic},
     offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult},
 };
-use store::{LogEnd, TopicRef};
+use store::{Offset, TopicRef};
 use wire::ErrorCode;
 
 use super::leader_epoch;
@@ -38,15 +38,19 @@ pub(super) async fn handle(
     let is_broker = ctx.client().is_allowed(Operation::ClusterAction, Resource::Cluster);
     let operation = if is_broker { Operation::ClusterAction } else { Operation::Describe };
     let topics = ctx.resolve_partitions(operation, names).await?;
-    let keys =
-        request.topics.iter().zip(&topics).flat_map(|(asked, topic)| {
-            asked.partitions.iter().flat_map(|partition| topic.partition(partition.partition))
-        });
-    let wanted: Vec<_> = keys.collect();
+    let keys = request.topics.iter().zip(&topics).flat_map(|(asked, topic)| {
+        asked.partitions.iter().flat_map(|asked| topic.partition(asked.partition).map(|key| (key, asked.leader_epoch)))
+    });
+    let epochs: Vec<_> = keys.collect();
+    let wanted: Vec<_> = epochs.iter().map(|(key, _)| *key).collect();
     let ends = if wanted.is_empty() { HashMap::new() } else { ctx.shared.store.log.ends(&wanted).await? };
+    let epoch_ends = ctx.shared.store.recovery.epoch_ends(epochs).await?;
     let results = request.topics.iter().zip(&topics).map(|(asked, topic)| {
         results(asked, |partition| match topic.partition(partition.partition) {
-            Ok(key) => end_of_epoch(partition, ends.get(&key), present),
+            Ok(key) => {
+                let end = epoch_ends.get(&(key, partition.leader_epoch)).copied();
+                end_of_epoch(partition, end.or_else(|| Some(ends.get(&key)?.high)), present)
+            }
             Err(code) => unknown(partition, code),
         })
     });
@@ -71,7 +75,7 @@ fn results(
         .with_partitions(asked.partitions.iter().map(answer).collect())
 }
 
-fn end_of_epoch(asked: &OffsetForLeaderPartition, end: Option<&LogEnd>, present: i32) -> EpochEndOffset {
+fn end_of_epoch(asked: &OffsetForLeaderPartition, end: Option<Offset>, present: i32) -> EpochEndOffset {
     let Some(end) = end else {
         return unknown(asked, ErrorCode::UnknownTopicOrPartition);
     };
@@ -84,7 +88,7 @@ fn end_of_epoch(asked: &OffsetForLeaderPartition, end: Option<&LogEnd>, present:
     EpochEndOffset::default()
         .with_partition(asked.partition)
         .with_leader_epoch(asked.leader_epoch)
-        .with_end_offset(end.high.get())
+        .with_end_offset(end.get())
 }
 
 fn unknown(asked: &OffsetForLeaderPartition, code: ErrorCode) -> EpochEndOffset {
@@ -97,16 +101,13 @@ fn unknown(asked: &OffsetForLeaderPartition, code: ErrorCode) -> EpochEndOffset 
 
 #[cfg(test)]
 mod tests {
-    use store::Offset;
-
     use super::*;
 
     fn ask(current_leader_epoch: i32, leader_epoch: i32) -> (i16, i32, i64) {
         let asked = OffsetForLeaderPartition::default()
             .with_current_leader_epoch(current_leader_epoch)
             .with_leader_epoch(leader_epoch);
-        let end = LogEnd::new(Offset::new(2), Offset::new(7));
-        let answer = end_of_epoch(&asked, Some(&end), 3);
+        let answer = end_of_epoch(&asked, Some(Offset::new(7)), 3);
         (answer.error_code, answer.leader_epoch, answer.end_offset)
     }
 

@@ -14,6 +14,7 @@ use crate::{
 /// What has to be there before the first request: the schema, the ACLs and the declared topics.
 pub(crate) async fn prepare(shared: &Shared) -> Result<(), StoreError> {
     prepare_schema(shared).await?;
+    advance_sequences(shared).await?;
     // Advisory: a role that cannot read the statistics views can still serve.
     for warning in shared.store.schema.server_warnings().await.unwrap_or_default() {
         warn!("{warning}");
@@ -80,9 +81,17 @@ pub(super) async fn look_at_schema(shared: Arc<Shared>) -> Result<Next, StoreErr
         tell(&shared, looked.as_ref().err());
         if looked.is_ok() {
             shared.store.log.look_at_triggers().await?;
+            advance_sequences(&shared).await?;
         }
     }
     Ok(Next::InTime)
+}
+
+async fn advance_sequences(shared: &Shared) -> Result<(), StoreError> {
+    for sequence in shared.store.recovery.advance_sequences().await? {
+        warn!(sequence, "advanced a sequence that was behind the ids in its table");
+    }
+    Ok(())
 }
 
 fn tell(shared: &Shared, error: Option<&StoreError>) {

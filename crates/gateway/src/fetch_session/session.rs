@@ -43,6 +43,7 @@ pub(crate) struct SessionPartition {
     pub(crate) offset: Offset,
     pub(crate) max_bytes: usize,
     pub(crate) leader_epoch: i32,
+    pub(crate) last_fetched_epoch: i32,
     /// The start and the end of the log as the reader was told; `None`: nothing yet, or an error.
     told: Option<(i64, i64)>,
 }
@@ -109,6 +110,7 @@ impl FetchSession {
         partition.offset = Offset::new(asked.fetch_offset);
         partition.max_bytes = usize::try_from(asked.partition_max_bytes).unwrap_or(0);
         partition.leader_epoch = asked.current_leader_epoch;
+        partition.last_fetched_epoch = asked.last_fetched_epoch;
         self.due.insert((partition.turn, number));
         self.subscription.watch(number, self.key(number).ok());
     }
@@ -193,14 +195,15 @@ impl FetchSession {
         let (has_error, has_records) = (answer.error_code != 0, answer.records.as_ref().is_some_and(|r| !r.is_empty()));
         let bounds = (!has_error).then_some((answer.log_start_offset, answer.high_watermark));
         let is_sent_on = answer.preferred_read_replica.0 != -1;
-        let is_news = has_error || has_records || is_sent_on || partition.told != bounds;
+        let has_diverged = answer.diverging_epoch.end_offset >= 0;
+        let is_news = has_error || has_diverged || has_records || is_sent_on || partition.told != bounds;
         partition.told = bounds;
         if has_records {
             self.due.remove(&(partition.turn, number));
             self.turns += 1;
             partition.turn = self.turns;
             self.due.insert((partition.turn, number));
-        } else if !has_error && partition.offset.get() == answer.high_watermark {
+        } else if !has_error && !has_diverged && partition.offset.get() == answer.high_watermark {
             self.due.remove(&(partition.turn, number));
         }
         is_news
@@ -209,6 +212,15 @@ impl FetchSession {
 
 impl SessionPartition {
     fn new(topic: usize, turn: u64, index: i32) -> Self {
-        Self { topic, turn, index, offset: Offset::ZERO, max_bytes: 0, leader_epoch: -1, told: None }
+        Self {
+            topic,
+            turn,
+            index,
+            offset: Offset::ZERO,
+            max_bytes: 0,
+            leader_epoch: -1,
+            last_fetched_epoch: -1,
+            told: None,
+        }
     }
 }

@@ -49,4 +49,5 @@ mod tls;
 mod topic_administration;
 mod topic_ids;
 mod topics;
+mod truncation;
 mod two_gateways;

@@ -3,12 +3,13 @@ use std::sync::Arc;
 use tokio::sync::OnceCell;
 
 use super::{channel::Channel, leadership::LastSeen, statements::ClusterStatements};
-use crate::database::Database;
+use crate::{database::Database, recovery::Recovery};
 
 /// Gateways, their leadership and coordinator slots; cheap to clone.
 #[derive(Clone)]
 pub struct Cluster {
     pub(super) db: Database,
+    pub(super) recovery: Recovery,
     pub(super) state: Arc<State>,
 }
 
@@ -20,7 +21,7 @@ pub(super) struct State {
 }
 
 impl Cluster {
-    pub(crate) fn new(db: Database) -> Cluster {
+    pub(crate) fn new(db: Database, recovery: Recovery) -> Cluster {
         let channel = Channel::new(db.tables());
         let state = State {
             last_seen: LastSeen::default(),
@@ -28,7 +29,16 @@ impl Cluster {
             cluster_id: OnceCell::new(),
             statements: ClusterStatements::new(db.tables()),
         };
-        Cluster { db, state: Arc::new(state) }
+        Cluster { db, recovery, state: Arc::new(state) }
+    }
+
+    /// A function that applies the leader epoch of a recovery without waiting for the next heartbeat.
+    pub(crate) fn epoch_listener(&self) -> impl Fn(i32) + Send + Sync + use<> {
+        let state = Arc::clone(&self.state);
+        move |epoch| {
+            state.last_seen.raise_epoch(epoch);
+            state.channel.note_nodes_changed();
+        }
     }
 
     /// The channel on which gateways send each other hints.

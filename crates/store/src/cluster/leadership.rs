@@ -60,6 +60,14 @@ impl LastSeen {
         self.leadership.borrow().as_ref().map_or(-1, |leadership| leadership.epoch)
     }
 
+    pub(super) fn raise_epoch(&self, epoch: i32) {
+        self.leadership.send_modify(|known| {
+            if let Some(known) = known.as_mut().filter(|known| known.epoch < epoch) {
+                Arc::make_mut(known).epoch = epoch;
+            }
+        });
+    }
+
     /// Without the address of a leader it is not worth telling; it is about to be replaced then.
     pub(super) fn note(&self, seen: &ClusterSnapshot) {
         if seen.leaders.is_empty() || node_ids(&seen.leaders) != seen.leader_ids {
@@ -78,6 +86,7 @@ impl LastSeen {
 
 /// What one statement saw.
 pub(super) struct ClusterSnapshot {
+    pub(super) recovery_epoch: i32,
     pub(super) live: Vec<Node>,
     pub(super) epoch: i32,
     pub(super) leader_ids: Vec<i32>,
@@ -89,8 +98,13 @@ impl ClusterSnapshot {
     pub(super) fn read(rows: &[PgRow]) -> Result<Self, StoreError> {
         let first = rows.first().ok_or_else(|| StoreError::Corrupt("the table of the cluster is empty".into()))?;
         let leader_ids: Vec<i32> = first.try_get("leaders")?;
-        let mut seen =
-            Self { epoch: first.try_get("leader_epoch")?, leader_ids, live: Vec::new(), leaders: Vec::new() };
+        let mut seen = Self {
+            recovery_epoch: first.try_get("recovery_epoch")?,
+            epoch: first.try_get("leader_epoch")?,
+            leader_ids,
+            live: Vec::new(),
+            leaders: Vec::new(),
+        };
         for row in rows {
             let Some(node_id) = row.try_get("node_id")? else { continue };
             let node = Node {

@@ -68,7 +68,7 @@ impl Cluster {
             let _asking = self.state.last_seen.asking.lock().await;
             if named > self.leader_epoch() {
                 let seen = self.snapshot(Duration::ZERO).await?;
-                self.state.last_seen.note(&seen);
+                self.publish(&seen)?;
             }
         }
         Ok(self.leader_epoch())
@@ -81,20 +81,22 @@ impl Cluster {
     /// As every statement.
     pub async fn heartbeat_node(&self, node: &Node, lease: Duration) -> Result<Heartbeat, StoreError> {
         let mut connection = self.db.acquire_for_lease().await?;
-        let rows = self
-            .state
-            .statements
-            .heartbeat_node()
-            .bind(lease.as_secs_f64())
-            .bind(node.node_id)
-            .bind(&node.host)
-            .bind(node.port)
-            .bind(&node.rack)
-            .bind(node.instance)
-            .bind(Json(&node.listeners))
-            .fetch_all(&mut *connection)
-            .await?;
+        let heartbeat = |recovery_epoch: i32| {
+            self.state
+                .statements
+                .heartbeat_node()
+                .bind(lease.as_secs_f64())
+                .bind(node.node_id)
+                .bind(&node.host)
+                .bind(node.port)
+                .bind(&node.rack)
+                .bind(node.instance)
+                .bind(Json(&node.listeners))
+                .bind(recovery_epoch)
+        };
+        let (recovery_epoch, rows) = self.recovery.query(&mut connection, heartbeat).await?;
         drop(connection);
+        self.recovery.acknowledge(recovery_epoch, |acknowledged| acknowledged.registration(node.instance))?;
         let live = self.settle(ClusterSnapshot::read(&rows)?, lease).await?;
         match live.iter().find(|other| other.node_id == node.node_id) {
             Some(registered) if registered.instance == node.instance => Ok(Heartbeat::Live(live)),
@@ -146,13 +148,14 @@ impl Cluster {
     /// As every statement.
     pub async fn remove_node(&self, node_id: i32, instance: Uuid) -> Result<bool, StoreError> {
         let mut connection = self.db.acquire_for_lease().await?;
+        self.recovery.refresh(&mut connection).await?;
         let removed =
             self.state.statements.remove_node().bind(node_id).bind(instance).fetch_optional(&mut *connection).await?;
         if removed.is_some() {
             self.tell_others(&mut connection).await;
         }
         drop(connection);
-        self.state.last_seen.note(&self.snapshot(Duration::ZERO).await?);
+        self.publish(&self.snapshot(Duration::ZERO).await?)?;
         Ok(removed.is_some())
     }
 
@@ -168,19 +171,27 @@ impl Cluster {
 
     async fn snapshot(&self, lease: Duration) -> Result<ClusterSnapshot, StoreError> {
         let mut connection = self.db.acquire_for_lease().await?;
-        let rows = self.state.statements.nodes().bind(lease.as_secs_f64()).fetch_all(&mut *connection).await?;
-        ClusterSnapshot::read(&rows)
+        let nodes = |_| self.state.statements.nodes().bind(lease.as_secs_f64());
+        ClusterSnapshot::read(&self.recovery.query(&mut connection, nodes).await?.1)
+    }
+
+    /// Makes a snapshot visible to clients.
+    fn publish(&self, seen: &ClusterSnapshot) -> Result<(), StoreError> {
+        self.recovery.acknowledge(seen.recovery_epoch, |acknowledged| {
+            acknowledged.leader_epoch(seen.epoch);
+            self.state.last_seen.note(seen);
+        })
     }
 
     /// Makes the live gateways the leaders; returns them.
     async fn settle(&self, mut seen: ClusterSnapshot, lease: Duration) -> Result<Vec<Node>, StoreError> {
         for _ in 0..ROUNDS {
-            self.state.last_seen.note(&seen);
+            self.publish(&seen)?;
             let Some(epoch) = seen.epoch_due(self.leader_epoch()) else { break };
             if self.write_leaders(&seen, epoch).await? {
                 let leader_ids = node_ids(&seen.live);
-                seen = ClusterSnapshot { epoch, leader_ids, leaders: seen.live.clone(), live: seen.live };
-                self.state.last_seen.note(&seen);
+                seen = ClusterSnapshot { epoch, leader_ids, leaders: seen.live.clone(), ..seen };
+                self.publish(&seen)?;
                 break;
             }
             seen = self.snapshot(lease).await?;
@@ -200,6 +211,7 @@ impl Cluster {
             .bind(node_ids(&seen.live))
             .bind(seen.epoch)
             .bind(&seen.leader_ids)
+            .bind(seen.recovery_epoch)
             .execute(&mut *connection)
             .await?
             .rows_affected();

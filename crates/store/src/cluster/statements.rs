@@ -15,7 +15,7 @@ const LIVE_OR_LEADING: &str = "SELECT node_id, host, port, rack, instance, liste
      FROM {kafka_node}, {kafka_cluster} c WHERE ({is_live} OR node_id = ANY (c.leaders))";
 
 /// Fragment: epoch and leaders, with each of `nodes` beside them, or alone.
-const CLUSTER_AND_NODES: &str = "SELECT c.leader_epoch, c.leaders, nodes.* \
+const CLUSTER_AND_NODES: &str = "SELECT c.leader_epoch, c.leaders, (SELECT {kafka_recovery_epoch}()) AS recovery_epoch, nodes.* \
      FROM {kafka_cluster} c LEFT JOIN nodes ON true ORDER BY nodes.node_id";
 
 /// For statements with a slot as $1 and its fencing as $2: no row if the slot has changed hands; else
@@ -27,10 +27,11 @@ statements! {
     pub(super) struct ClusterStatements
         where is_live = IS_LIVE, live_or_leading = LIVE_OR_LEADING, cluster_and_nodes = CLUSTER_AND_NODES;
 
-    /// ($1 lease, $2 node id, $3 host, $4 port, $5 rack, $6 instance, $7 listeners) → leader_epoch, leaders, and the nodes.
+    /// ($1 lease, $2 node id, $3 host, $4 port, $5 rack, $6 instance, $7 listeners, $8 recovery epoch) → leader_epoch, leaders,
+    /// recovery_epoch, and the nodes. A recovery needs the restored nodes, so none is written while one is due.
     heartbeat_node: "WITH asynchronously AS MATERIALIZED (SELECT set_config('synchronous_commit', 'off', true)), \
           me AS (INSERT INTO {kafka_node} AS n (node_id, host, port, rack, instance, listeners) \
-            SELECT $2, $3, $4, $5, $6, $7 FROM asynchronously \
+            SELECT $2, $3, $4, $5, $6, $7 FROM asynchronously WHERE {kafka_recovery_epoch}() = $8 \
             ON CONFLICT (node_id) DO UPDATE SET host = excluded.host, port = excluded.port, \
               rack = excluded.rack, instance = excluded.instance, listeners = excluded.listeners, heartbeat_at = now(), \
               started_at = CASE WHEN n.instance = excluded.instance THEN n.started_at ELSE now() END \
@@ -58,9 +59,9 @@ statements! {
             WHERE gone.node_id = ANY (c.leaders) AND cardinality(c.leaders) > 1 RETURNING c.leader_epoch) \
         SELECT gone.node_id FROM gone";
 
-    /// ($1 new epoch, $2 new leaders, $3 epoch and $4 leaders as seen): no row if somebody wrote in between.
+    /// ($1 new epoch, $2 new leaders, $3 epoch and $4 leaders as seen, $5 recovery epoch): no row if somebody wrote in between.
     write_leaders: "UPDATE {kafka_cluster} SET leader_epoch = $1, leaders = $2 \
-        WHERE leader_epoch = $3 AND leaders = $4";
+        WHERE leader_epoch = $3 AND leaders = $4 AND {kafka_recovery_epoch}() = $5";
 
     /// ($1 channel, $2 payload).
     notify: "SELECT pg_notify($1, $2)";

@@ -68,6 +68,14 @@ tables! {
     kafka_transaction,
     kafka_transaction_partition,
     kafka_transaction_offset,
+    kafka_epoch,
+    kafka_epoch_start,
+    // Functions of R__kafka_recovery.sql and R__kafka_sequences.sql.
+    kafka_recovery_epoch,
+    kafka_recover,
+    kafka_epoch_end_offset,
+    kafka_skip_offsets,
+    kafka_check_sequences,
     /// Function: () → the id of a new producer.
     kafka_new_producer_id,
     /// Function: (topic id, partition id) → key of the partition's advisory lock.

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use sqlx::{PgConnection, Row};
+use sqlx::{PgConnection, Row, postgres::PgRow};
 
 use crate::{
     error::StoreError,
@@ -21,20 +21,29 @@ impl Log {
     /// # Errors
     /// [`StoreError`] as Postgres answers.
     pub async fn ends(&self, partitions: &[PartitionKey]) -> Result<HashMap<PartitionKey, LogEnd>, StoreError> {
+        let told_in = self.recovery.known_epoch();
         // Before the statement, so that its snapshot has all of them.
         let told: Vec<Option<LogEnd>> = partitions.iter().map(|key| self.state.waiters.end(*key)).collect();
         let mut connection = self.db.acquire_for_reads().await?;
-        let mut found = self.read_ends(&mut connection, partitions).await?;
+        let statement = |_| self.state.statements.verified_log_ends().bind_partitions(partitions);
+        let (recovery_epoch, rows) = self.recovery.query(&mut connection, statement).await?;
+        let mut found = Self::read_ends(&rows)?;
         for (partition, told) in partitions.iter().zip(told) {
             if let (Some(told), Some(end)) = (told, found.get_mut(partition))
                 && told.high > end.high
+                && told_in == recovery_epoch
             {
                 self.raise_end(&mut connection, *partition, told.high.seq(), end.high.seq()).await?;
                 *end = told.furthest(*end);
             }
         }
         drop(connection);
-        found.iter().for_each(|(partition, end)| self.state.waiters.observed(*partition, *end));
+        self.recovery.acknowledge(recovery_epoch, |acknowledged| {
+            for (partition, end) in &found {
+                acknowledged.log_end(*partition, end.high);
+                self.state.waiters.observed(*partition, *end);
+            }
+        })?;
         Ok(found)
     }
 
@@ -44,15 +53,12 @@ impl Log {
     /// [`StoreError`] as Postgres answers.
     pub async fn look_at_ends(&self, partitions: &[PartitionKey]) -> Result<HashMap<PartitionKey, LogEnd>, StoreError> {
         let mut connection = self.db.acquire_for_reads().await?;
-        self.read_ends(&mut connection, partitions).await
+        Self::read_ends(
+            &self.state.statements.log_ends().bind_partitions(partitions).fetch_all(&mut *connection).await?,
+        )
     }
 
-    async fn read_ends(
-        &self,
-        connection: &mut PgConnection,
-        partitions: &[PartitionKey],
-    ) -> Result<HashMap<PartitionKey, LogEnd>, StoreError> {
-        let rows = self.state.statements.log_ends().bind_partitions(partitions).fetch_all(connection).await?;
+    fn read_ends(rows: &[PgRow]) -> Result<HashMap<PartitionKey, LogEnd>, StoreError> {
         rows.iter()
             .map(|row| {
                 let seq = |name: &str| Ok::<Seq, StoreError>(Seq::new(row.try_get(name)?));
@@ -64,7 +70,7 @@ impl Log {
     }
 
     /// Notes in the ledger that the next row has the seq `expected`, though the rows say `found`: rows that
-    /// this gateway has seen are gone. A user removed them, or the server lost its last transactions.
+    /// this gateway has seen are gone. A user removed them.
     pub(super) async fn raise_end(
         &self,
         connection: &mut PgConnection,

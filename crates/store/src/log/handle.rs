@@ -14,7 +14,7 @@ use super::{
     tail::TailCache,
     waiters::Waiters,
 };
-use crate::{cluster::Cluster, database::Database, transactions::Transactions};
+use crate::{cluster::Cluster, database::Database, recovery::Recovery, transactions::Transactions};
 
 /// Appends and reads of all partitions; cheap to clone.
 #[derive(Clone)]
@@ -22,6 +22,7 @@ pub struct Log {
     pub(super) db: Database,
     pub(super) cluster: Cluster,
     pub(super) transactions: Transactions,
+    pub(super) recovery: Recovery,
     pub(super) state: Arc<State>,
 }
 
@@ -44,7 +45,7 @@ pub(super) struct State {
 }
 
 impl Log {
-    pub(crate) fn new(db: Database, cluster: Cluster, transactions: Transactions) -> Log {
+    pub(crate) fn new(db: Database, cluster: Cluster, transactions: Transactions, recovery: Recovery) -> Log {
         let state = State {
             statements: LogStatements::new(db.tables()),
             read_statements: ReadStatements::new(db.tables()),
@@ -58,7 +59,7 @@ impl Log {
             inserted: Notify::new(),
             lock_limit: OnceLock::new(),
         };
-        Log { db, cluster, transactions, state: Arc::new(state) }
+        Log { db, cluster, transactions, recovery, state: Arc::new(state) }
     }
 
     /// What was done since the start, and what waits now. Costs nothing.
@@ -71,8 +72,20 @@ impl Log {
         }
     }
 
+    /// A function that drops all cached records and log ends, and wakes all readers.
+    pub(crate) fn cache_invalidator(&self) -> impl Fn() + Send + Sync + use<> {
+        let state = Arc::clone(&self.state);
+        move || {
+            state.tail.clear();
+            state.ahead.clear();
+            state.seq_ranges.clear();
+            state.waiters.clear_ends();
+        }
+    }
+
     /// Drops what is remembered of a deleted topic, and wakes its readers.
     pub(crate) fn forget_topic(&self, topic_id: i64) {
+        self.recovery.forget_topic(topic_id);
         self.state.batcher.forget_topic(topic_id);
         self.state.waiters.forget_topic(topic_id);
         self.state.tail.forget_topic(topic_id);

@@ -45,7 +45,10 @@ impl Log {
     pub async fn append_sent(&self) -> Result<Vec<PartitionKey>, StoreError> {
         let mut connection = self.db.acquire_for_coordination().await?;
         let (mut appended, mut refused) = (Vec::new(), None);
-        for row in self.state.statements.empty_outbox().bind(RECORDS).fetch_all(&mut *connection).await? {
+        let recovery_epoch = self.recovery.epoch(&mut connection).await?;
+        for row in
+            self.state.statements.empty_outbox().bind(RECORDS).bind(recovery_epoch).fetch_all(&mut *connection).await?
+        {
             let partition = PartitionKey::read(&row)?;
             match row.try_get::<Option<String>, _>("refusal")? {
                 None => appended.push(partition),

@@ -2,14 +2,19 @@
 
 use crate::{
     database::statements,
-    record::{ENQUEUED_MS, FIRST_SEQ, HAS_RECORDS, ONLY_ROW_ARRAYS, ROW_ARRAYS, ROW_COLUMNS},
+    record::{AFTER_INSERT_ARRAYS, ENQUEUED_MS, FIRST_SEQ, HAS_RECORDS, ONLY_ROW_ARRAYS, ROW_ARRAYS, ROW_COLUMNS},
 };
+
+const LOG_ENDS: &str = "SELECT k.topic_id, k.partition_id, e.log_start_seq, e.next_seq, \
+      greatest(coalesce({kafka_first_open}(k.topic_id, k.partition_id), e.next_seq), e.log_start_seq) AS stable_seq \
+    FROM unnest($1::bigint[], $2::int[]) AS k(topic_id, partition_id) \
+    CROSS JOIN LATERAL {kafka_log_end}(k.topic_id, k.partition_id) e";
 
 statements! {
     /// Of appends and ends, and what reads need beside [`ReadStatements`](super::read::ReadStatements).
     pub(super) struct LogStatements where enqueued_ms = ENQUEUED_MS, first_seq = FIRST_SEQ,
         has_records = HAS_RECORDS, row_columns = ROW_COLUMNS, row_arrays = ROW_ARRAYS.as_str(),
-        only_row_arrays = ONLY_ROW_ARRAYS.as_str();
+        only_row_arrays = ONLY_ROW_ARRAYS.as_str(), log_ends = LOG_ENDS, recovery_epoch = AFTER_INSERT_ARRAYS.as_str();
 
     /// ($1 lock key): waits for a moment until it is free, and holds it then.
     wait_for_lock: "SELECT {kafka_wait_for_lock}($1)";
@@ -18,11 +23,12 @@ statements! {
     limit_lock_wait: "SELECT {kafka_limit_lock_wait}()";
 
     /// ($1 topic ids, $2 partition ids, $3 lock keys) → topic_id, partition_id, partition_count,
-    /// next_seq, log_start_seq, max_timestamp, now_ms, has_transaction of each partition whose lock is now held.
-    lock_partitions: "SELECT l.*, {kafka_has_transaction}(l.topic_id, l.partition_id) AS has_transaction \
+    /// next_seq, log_start_seq, max_timestamp, now_ms, has_transaction, recovery_epoch of each partition whose lock is now held.
+    lock_partitions: "SELECT l.*, {kafka_has_transaction}(l.topic_id, l.partition_id) AS has_transaction, \
+          (SELECT {kafka_recovery_epoch}()) AS recovery_epoch \
         FROM {kafka_lock_partitions}($1, $2, $3) l";
 
-    /// ($1 topic ids, $2 partition ids, $3 lock keys, $4 expected next seqs, then the rows) →
+    /// ($1 topic ids, $2 partition ids, $3 lock keys, $4 expected next seqs, then the rows and the recovery epoch) →
     /// topic_id, partition_id, log_start_seq, is_written, has_transaction, for each partition whose lock is now held.
     /// Locks as `lock_partitions`.
     insert_rows: include_str!("append/insert_rows.sql");
@@ -55,6 +61,10 @@ statements! {
           AND m.enqueued_at > now() - interval '1 day' \
         ORDER BY m.enqueue_seq DESC LIMIT $4";
 
+    /// ($1 topic, $2 partition, $3 offset) → later_offsets: from there to the log end; has_deleted: one of them has no record,
+    /// other than by compaction; was_recovered: a recovery found the log at or beyond that offset.
+    missing_records: include_str!("append/missing_records.sql");
+
     /// ($1 topic ids, $2 partition ids) → topic_id, partition_id, producer_id, epoch, last_sequence, last_timestamp, first_open_seq
     /// of producers that have written within a day.
     active_producers: include_str!("active_producers.sql");
@@ -66,16 +76,16 @@ statements! {
     has_triggers: "SELECT EXISTS (SELECT FROM pg_trigger \
           WHERE tgrelid = '{message}'::regclass AND NOT tgisinternal AND tgtype & 7 = 7 AND tgenabled <> 'D') AS has_triggers";
 
-    /// ($1 how many records, about) → topic_id, partition_id where records of committed transactions of SQL were appended, or
+    /// ($1 how many records, about; $2 recovery epoch) → topic_id, partition_id where records of committed transactions of SQL were appended, or
     /// not, with the refusal.
-    empty_outbox: "SELECT topic_id, partition_id, refusal FROM {kafka_empty_outbox}($1)";
+    empty_outbox: "SELECT topic_id, partition_id, refusal FROM {kafka_empty_outbox}($1) WHERE {kafka_recovery_epoch}() = $2";
 
     /// ($1 topic ids, $2 partition ids) → topic_id, partition_id, log_start_seq, next_seq, stable_seq: that of the first record of
     /// an open transaction.
-    log_ends: "SELECT k.topic_id, k.partition_id, e.log_start_seq, e.next_seq, \
-          greatest(coalesce({kafka_first_open}(k.topic_id, k.partition_id), e.next_seq), e.log_start_seq) AS stable_seq \
-        FROM unnest($1::bigint[], $2::int[]) AS k(topic_id, partition_id) \
-        CROSS JOIN LATERAL {kafka_log_end}(k.topic_id, k.partition_id) e";
+    log_ends: "{log_ends}";
+
+    /// The same with recovery_epoch, which only a gateway's role may read.
+    verified_log_ends: "SELECT e.*, (SELECT {kafka_recovery_epoch}()) AS recovery_epoch FROM ({log_ends}) e";
 
     /// ($1 topic, $2 partition) → bounds, a condition that says where a time partition begins and ends, and
     /// first_seq in it, of each that has rows of the log.

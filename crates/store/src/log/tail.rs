@@ -129,6 +129,10 @@ impl TailCache {
         Some(Range { records, first_offset: Some(offset), next_offset, is_cut })
     }
 
+    pub(super) fn clear(&self) {
+        *self.lock() = State::default();
+    }
+
     pub(super) fn forget_topic(&self, topic_id: i64) {
         let mut state = self.lock();
         let gone: Vec<PartitionKey> =

@@ -173,6 +173,15 @@ impl Waiters {
         }
     }
 
+    /// Drops all log ends, which may have moved back, and wakes all waiters.
+    pub(super) fn clear_ends(&self) {
+        for state in &self.partitions {
+            let mut state = lock(&state);
+            state.end = None;
+            state.wake(UNKNOWN_BYTES);
+        }
+    }
+
     /// Drops what is remembered of a deleted topic and wakes its waiters.
     pub(super) fn forget_topic(&self, topic_id: i64) {
         self.partitions.retain(|partition, state| {

@@ -92,7 +92,10 @@ impl Row<'_> {
 /// Rows from parameters, in a FROM clause: behind four others.
 pub(crate) static ROW_ARRAYS: LazyLock<String> = LazyLock::new(|| row_arrays(5));
 
-/// The same, of a statement that has no other parameters.
+/// The parameter that follows [`ROW_ARRAYS`].
+pub(crate) static AFTER_INSERT_ARRAYS: LazyLock<String> = LazyLock::new(|| format!("${}", ARRAYS.len() + 5));
+
+/// [`ROW_ARRAYS`] of a statement that has no other parameters.
 pub(crate) static ONLY_ROW_ARRAYS: LazyLock<String> = LazyLock::new(|| row_arrays(1));
 
 /// The parameter behind those.

@@ -37,6 +37,7 @@ impl Transactions {
         );
         sqlx::raw_sql(AssertSqlSafe(setup)).execute(&mut *connection).await?;
         if commits {
+            self.require_all_records(connection, producer).await?;
             self.write_rows(connection, producer, role).await?;
         } else {
             self.statements.mark_aborted().bind(producer.id).execute(&mut *connection).await?;
@@ -45,6 +46,16 @@ impl Transactions {
         self.settle_offsets(connection, producer, commits).await?;
         let partitions = self.statements.end_partitions().bind(producer.id).fetch_all(&mut *connection).await?;
         partitions.iter().map(|row| Ok(PartitionKey::read(row)?)).collect()
+    }
+
+    /// Rejects the commit if SQL has deleted some of the transaction's batches.
+    async fn require_all_records(&self, connection: &mut PgConnection, producer: Producer) -> Result<(), StoreError> {
+        let incomplete = self.statements.incomplete_partition().bind(producer.id).fetch_optional(connection).await?;
+        let Some(row) = incomplete else { return Ok(()) };
+        let (topic, partition): (String, i32) = (row.try_get("topic_name")?, row.try_get("partition_id")?);
+        Err(StoreError::Refused(format!(
+            "records of the transaction were deleted from {topic}-{partition} before its commit"
+        )))
     }
 
     /// Of the record batches in topics that are stored as rows, a few megabytes at a time.

@@ -7,7 +7,7 @@ use sqlx::{Connection, PgConnection, Postgres, Row, postgres::PgRow};
 use tokio::sync::{OwnedMutexGuard, Semaphore};
 
 use super::{
-    rules::{Ending, Producer, Transaction, TransactionError, TransactionState},
+    rules::{Ending, Integrity, Producer, Transaction, TransactionError, TransactionState},
     statements::TransactionStatements,
 };
 use crate::{
@@ -16,6 +16,7 @@ use crate::{
     error::StoreError,
     groups::Groups,
     partition::{BindPartitions, PartitionKey},
+    recovery::Recovery,
 };
 
 /// Transactional ids and what was done with them; cheap to clone.
@@ -23,6 +24,7 @@ use crate::{
 pub struct Transactions {
     pub(super) db: Database,
     pub(super) groups: Groups,
+    pub(super) recovery: Recovery,
     /// Of transactions that end at the same time: a large one keeps its connection for long, and others need some, too.
     ends: Arc<Semaphore>,
     /// Of those who begin or end one transactional id, in line before they take such a place.
@@ -54,6 +56,16 @@ pub struct DescribedTransaction {
     pub partitions: Vec<(String, i32)>,
 }
 
+/// A transactional id whose row is locked.
+pub(super) struct Locked {
+    pub(super) stored: Transaction,
+    recovery_epoch: i32,
+    /// When its state last changed, in microseconds since 1970.
+    changed_us: i64,
+    /// The start of the PostgreSQL transaction that holds the lock.
+    pub(super) now_us: i64,
+}
+
 impl Transaction {
     fn read(row: &PgRow) -> Result<Transaction, StoreError> {
         let previous = row.try_get::<Option<i64>, _>("previous_producer_id")?;
@@ -63,6 +75,11 @@ impl Transaction {
             previous: previous.zip(previous_epoch).map(|(id, epoch)| Producer { id, epoch }),
             state: TransactionState::named(row.try_get("state")?)?,
             timeout_ms: row.try_get("timeout_ms")?,
+            integrity: match (row.try_get("is_confirmed")?, row.try_get("may_be_confirmed")?) {
+                (true, _) => Integrity::Intact,
+                (false, true) => Integrity::Pending,
+                (false, false) => Integrity::Unconfirmed,
+            },
         })
     }
 }
@@ -74,10 +91,10 @@ impl TransactionError {
 }
 
 impl Transactions {
-    pub(crate) fn new(db: Database, groups: Groups) -> Transactions {
+    pub(crate) fn new(db: Database, groups: Groups, recovery: Recovery) -> Transactions {
         let statements = Arc::new(TransactionStatements::new(db.tables()));
         let ends = Arc::new(Semaphore::new((db.config().postgres.db_max_connections as usize / 4).max(1)));
-        Transactions { db, groups, ends, lines: Arc::default(), statements }
+        Transactions { db, groups, recovery, ends, lines: Arc::default(), statements }
     }
 
     /// Waits until nobody else of this gateway begins or ends this transactional id. Their connections would all wait for the
@@ -109,17 +126,18 @@ impl Transactions {
         let _place = self.ends.acquire().await;
         let mut connection = self.db.acquire_for_coordination().await?;
         let id = self.db.encoding(&mut connection).await?.stored(transactional_id).into_owned();
+        let recovery_epoch = self.recovery.refresh(&mut connection).await?;
         let mut transaction = connection.begin().await.map_err(StoreError::from)?;
         self.statements.ensure().bind(&id).execute(&mut *transaction).await.map_err(StoreError::from)?;
-        let found = self.hold(&mut transaction, &id).await?;
-        let new_id = self.next_producer_id(&mut transaction, &found).await?;
+        let locked = self.hold(&mut transaction, &id, recovery_epoch).await?;
+        let found = &locked.stored;
+        let new_id = self.next_producer_id(&mut transaction, found).await?;
         let begun = Transaction { timeout_ms, ..found.begin(expected, new_id)? };
         let partitions = match found.state {
             TransactionState::Ongoing => self.finish(&mut transaction, found.producer, false, None).await?,
             _ => Vec::new(),
         };
-        self.save(&mut transaction, &id, &begun).await?;
-        transaction.commit().await.map_err(StoreError::from)?;
+        self.save(transaction, &id, &locked, &begun).await?;
         Ok(Ended { producer: begun.producer, partitions })
     }
 
@@ -144,16 +162,17 @@ impl Transactions {
     ) -> Result<(), TransactionError> {
         let mut connection = self.db.acquire_for_coordination().await?;
         let id = self.db.encoding(&mut connection).await?.stored(transactional_id).into_owned();
+        let recovery_epoch = self.recovery.epoch(&mut connection).await?;
         loop {
             // Where each request adds them, all but the first find it so.
             let statement = self.statements.begin_or_look().bind(&id).bind(producer.id).bind(producer.epoch);
-            let found = statement.bind_partitions(partitions).fetch_one(&mut *connection).await;
+            let found = statement.bind_partitions(partitions).bind(recovery_epoch).fetch_one(&mut *connection).await;
             if found.map_err(StoreError::from)?.try_get("has_all").map_err(StoreError::from)? {
                 return Ok(());
             }
             let mut transaction = connection.begin().await.map_err(StoreError::from)?;
             // Batches for other partitions may be on their way, which are not to wait.
-            let found = self.share(&mut transaction, &id).await?;
+            let found = self.share(&mut transaction, &id, recovery_epoch).await?.stored;
             found.check_member(producer)?;
             if found.state == TransactionState::Ongoing {
                 let statement = self.statements.add_partitions().bind(producer.id).bind_partitions(partitions);
@@ -178,17 +197,33 @@ impl Transactions {
         let _place = self.ends.acquire().await;
         let mut connection = self.db.acquire_for_coordination().await?;
         let id = self.db.encoding(&mut connection).await?.stored(transactional_id).into_owned();
+        let recovery_epoch = self.recovery.epoch(&mut connection).await?;
         let mut transaction = connection.begin().await.map_err(StoreError::from)?;
-        let found = self.hold(&mut transaction, &id).await?;
-        if found.check_end(producer, commits, renews)? == Ending::Repeated {
-            // The lock was written to the WAL, so this waits until a synchronous standby has the end that is repeated.
-            transaction.commit().await.map_err(StoreError::from)?;
-            return Ok(Ended { producer: found.producer, partitions: Vec::new() });
+        let locked = self.hold(&mut transaction, &id, recovery_epoch).await?;
+        let found = &locked.stored;
+        match found.check_end(producer, commits, renews)? {
+            Ending::Now => {}
+            Ending::Repeated => {
+                // The lock was written to the WAL, so this waits until a synchronous standby has the end that is repeated.
+                transaction.commit().await.map_err(StoreError::from)?;
+                self.acknowledge(&locked, locked.changed_us)?;
+                return Ok(Ended { producer: found.producer, partitions: Vec::new() });
+            }
+            Ending::Incomplete => {
+                self.finish(&mut transaction, found.producer, false, None).await?;
+                self.save(transaction, &id, &locked, &found.ended(false, false, found.producer.id)).await?;
+                tracing::warn!(
+                    transactional_id,
+                    "commit rejected and transaction aborted: it may have lost writes when PostgreSQL was restarted, \
+                     restored or promoted; the producer must retry the transaction"
+                );
+                return Err(TransactionError::UnknownProducer);
+            }
         }
         let partitions = self.finish(&mut transaction, found.producer, commits, role).await?;
-        let ended = found.ended(commits, renews, self.next_producer_id(&mut transaction, &found).await?);
-        self.save(&mut transaction, &id, &ended).await?;
-        transaction.commit().await.map_err(StoreError::from)?;
+        let ended = found.ended(commits, renews, self.next_producer_id(&mut transaction, found).await?);
+        let ended = Transaction { integrity: Integrity::Intact, ..ended };
+        self.save(transaction, &id, &locked, &ended).await?;
         Ok(Ended { producer: ended.producer, partitions })
     }
 
@@ -205,10 +240,11 @@ impl Transactions {
     pub(crate) async fn abort_late(&self, stored_id: &str) -> Result<Option<Ended>, StoreError> {
         let _place = self.ends.acquire().await;
         let mut connection = self.db.acquire_for_coordination().await?;
+        let recovery_epoch = self.recovery.epoch(&mut connection).await?;
         let mut transaction = connection.begin().await?;
         let row = self.statements.hold_late().bind(stored_id).fetch_optional(&mut *transaction).await?;
-        let Some(found) = row.as_ref().map(Transaction::read).transpose()? else { return Ok(None) };
-        self.abort_and_fence(transaction, stored_id, &found).await.map(Some)
+        let Some(row) = row else { return Ok(None) };
+        self.abort_and_fence(transaction, stored_id, &self.locked(&row, recovery_epoch)?).await.map(Some)
     }
 
     /// The same for one that hangs in somebody's eyes; `None`: none of these partitions waits for this producer.
@@ -219,12 +255,13 @@ impl Transactions {
     ) -> Result<Option<Ended>, TransactionError> {
         let _place = self.ends.acquire().await;
         let mut connection = self.db.acquire_for_coordination().await?;
+        let recovery_epoch = self.recovery.epoch(&mut connection).await?;
         let mut transaction = connection.begin().await.map_err(StoreError::from)?;
         let statement = self.statements.hold_hanging().bind(producer.id).bind_partitions(partitions);
         let row = statement.fetch_optional(&mut *transaction).await.map_err(StoreError::from)?;
         let Some(row) = row else { return Ok(None) };
-        let found = Transaction::read(&row)?;
-        if found.producer != producer {
+        let found = self.locked(&row, recovery_epoch)?;
+        if found.stored.producer != producer {
             return Err(TransactionError::Fenced);
         }
         let stored_id: String = row.try_get("transactional_id").map_err(StoreError::from)?;
@@ -235,13 +272,13 @@ impl Transactions {
         &self,
         mut transaction: sqlx::Transaction<'_, Postgres>,
         stored_id: &str,
-        found: &Transaction,
+        locked: &Locked,
     ) -> Result<Ended, StoreError> {
+        let found = &locked.stored;
         let partitions = self.finish(&mut transaction, found.producer, false, None).await?;
         // As if the producer had asked for it, which may still do so, or begin again.
         let next = found.ended(false, true, self.next_producer_id(&mut transaction, found).await?);
-        self.save(&mut transaction, stored_id, &next).await?;
-        transaction.commit().await?;
+        self.save(transaction, stored_id, locked, &next).await?;
         Ok(Ended { producer: next.producer, partitions })
     }
 
@@ -273,38 +310,72 @@ impl Transactions {
         rows.iter().map(describe).collect()
     }
 
-    /// The id of the producer's next epoch: another one when the epochs are used up.
+    /// The id of the producer's next epoch: another one when the epochs are used up, or may have been lost.
     async fn next_producer_id(&self, connection: &mut PgConnection, found: &Transaction) -> Result<i64, StoreError> {
-        if !found.is_exhausted() {
+        if !found.is_exhausted() && found.integrity == Integrity::Intact {
             return Ok(found.producer.id);
         }
         Ok(self.statements.next_producer_id().fetch_one(connection).await?.try_get("producer_id")?)
     }
 
     /// Nobody else uses it until the commit.
-    async fn hold(&self, connection: &mut PgConnection, id: &str) -> Result<Transaction, TransactionError> {
-        Self::found(self.statements.hold(), connection, id).await
+    async fn hold(
+        &self,
+        connection: &mut PgConnection,
+        id: &str,
+        recovery_epoch: i32,
+    ) -> Result<Locked, TransactionError> {
+        self.found(self.statements.hold(), connection, id, recovery_epoch).await
     }
 
     /// It does not end until the commit.
-    pub(super) async fn share(&self, connection: &mut PgConnection, id: &str) -> Result<Transaction, TransactionError> {
-        Self::found(self.statements.share(), connection, id).await
+    pub(super) async fn share(
+        &self,
+        connection: &mut PgConnection,
+        id: &str,
+        recovery_epoch: i32,
+    ) -> Result<Locked, TransactionError> {
+        self.found(self.statements.share(), connection, id, recovery_epoch).await
     }
 
     async fn found(
+        &self,
         statement: Statement<'_>,
         connection: &mut PgConnection,
         id: &str,
-    ) -> Result<Transaction, TransactionError> {
+        recovery_epoch: i32,
+    ) -> Result<Locked, TransactionError> {
         let row = statement.bind(id.to_owned()).fetch_optional(connection).await.map_err(StoreError::from)?;
-        Ok(Transaction::read(&row.ok_or(TransactionError::UnknownProducer)?)?)
+        Ok(self.locked(&row.ok_or(TransactionError::UnknownProducer)?, recovery_epoch)?)
     }
 
-    async fn save(&self, connection: &mut PgConnection, id: &str, transaction: &Transaction) -> Result<(), StoreError> {
-        let statement = self.statements.save().bind(id).bind(transaction.producer.id).bind(transaction.producer.epoch);
-        let statement = statement.bind(transaction.previous.map(|previous| previous.id));
-        let statement = statement.bind(transaction.previous.map(|previous| previous.epoch));
-        statement.bind(transaction.state.name()).bind(transaction.timeout_ms).execute(connection).await?;
-        Ok(())
+    fn locked(&self, row: &PgRow, recovery_epoch: i32) -> Result<Locked, StoreError> {
+        self.recovery.verify(recovery_epoch, Some(row))?;
+        let (changed_us, now_us) = (row.try_get("changed_us")?, row.try_get("now_us")?);
+        Ok(Locked { stored: Transaction::read(row)?, recovery_epoch, changed_us, now_us })
+    }
+
+    /// Writes the next state and commits.
+    async fn save(
+        &self,
+        mut transaction: sqlx::Transaction<'_, Postgres>,
+        id: &str,
+        locked: &Locked,
+        next: &Transaction,
+    ) -> Result<(), StoreError> {
+        let statement = self.statements.save().bind(id).bind(next.producer.id).bind(next.producer.epoch);
+        let statement = statement.bind(next.previous.map(|previous| previous.id));
+        let statement = statement.bind(next.previous.map(|previous| previous.epoch));
+        let statement = statement.bind(next.state.name()).bind(next.timeout_ms);
+        statement.bind(next.integrity == Integrity::Intact).execute(&mut *transaction).await?;
+        transaction.commit().await?;
+        self.acknowledge(locked, locked.now_us)
+    }
+
+    /// Records a committed change, for comparison after a recovery.
+    pub(super) fn acknowledge(&self, locked: &Locked, at_us: i64) -> Result<(), StoreError> {
+        self.recovery.acknowledge(locked.recovery_epoch, |acknowledged| {
+            acknowledged.transaction_change(locked.stored.producer.id, at_us)
+        })
     }
 }

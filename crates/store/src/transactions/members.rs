@@ -38,6 +38,7 @@ pub(crate) struct Written {
     pub(crate) producer_id: i64,
     pub(crate) first_seq: Seq,
     pub(crate) last_seq: Seq,
+    pub(crate) records: i64,
 }
 
 impl Members {
@@ -93,7 +94,8 @@ impl Transactions {
         let statement = statement.bind(written.iter().map(|w| w.partition.partition_id).collect::<Vec<i32>>());
         let statement = statement.bind(column(|written| written.producer_id));
         let statement = statement.bind(column(|written| written.first_seq.get()));
-        let noted = statement.bind(column(|written| written.last_seq.get())).execute(connection).await?;
+        let statement = statement.bind(column(|written| written.last_seq.get()));
+        let noted = statement.bind(column(|written| written.records)).execute(connection).await?;
         match noted.rows_affected() == written.len() as u64 {
             true => Ok(()),
             // It ended, and the next one began, between the look and the lock.

@@ -43,8 +43,10 @@ impl Transactions {
         let mut connection = self.db.acquire_for_coordination().await?;
         let encoding = self.db.encoding(&mut connection).await?;
         let id = encoding.stored(pending.transactional_id);
+        let recovery_epoch = self.recovery.epoch(&mut connection).await?;
         let mut transaction = sqlx::Connection::begin(&mut *connection).await.map_err(StoreError::from)?;
-        let found = self.share(&mut transaction, &id).await?;
+        let locked = self.share(&mut transaction, &id, recovery_epoch).await?;
+        let found = &locked.stored;
         found.check_member(pending.producer)?;
         if found.state != TransactionState::Ongoing {
             return Err(TransactionError::InvalidState);
@@ -59,7 +61,7 @@ impl Transactions {
         let metadata =
             |new: &&NewOffset| (!new.metadata.is_empty()).then(|| encoding.stored(&new.metadata).into_owned());
         let statement = self.statements.keep_offsets().bind(pending.producer.id).bind(encoding.stored(pending.group));
-        statement
+        let kept = statement
             .bind_partitions(partitions.iter().copied())
             .bind(offsets.iter().map(|new| new.offset.get()).collect::<Vec<i64>>())
             .bind(offsets.iter().map(|new| new.leader_epoch).collect::<Vec<Option<i32>>>())
@@ -68,6 +70,9 @@ impl Transactions {
             .await
             .map_err(StoreError::from)?;
         transaction.commit().await.map_err(StoreError::from)?;
+        if kept.rows_affected() > 0 {
+            self.acknowledge(&locked, locked.now_us)?;
+        }
         Ok(true)
     }
 

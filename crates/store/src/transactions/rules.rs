@@ -47,6 +47,17 @@ pub(super) struct Transaction {
     pub(super) previous: Option<Producer>,
     pub(super) state: TransactionState,
     pub(super) timeout_ms: i32,
+    pub(super) integrity: Integrity,
+}
+
+/// Whether a producer's acknowledged writes have survived the last recovery (storage.md D20).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Integrity {
+    Intact,
+    /// Not every gateway has checked yet.
+    Pending,
+    /// Writes are lost, or a gateway could not check. The producer must abort or initialize again.
+    Unconfirmed,
 }
 
 /// What EndTxn comes to.
@@ -55,6 +66,8 @@ pub(super) enum Ending {
     Now,
     /// It has ended so before.
     Repeated,
+    /// It may have lost writes: it is aborted, and the commit fails.
+    Incomplete,
 }
 
 impl TransactionState {
@@ -108,8 +121,13 @@ impl Transaction {
             return Err(TransactionError::Fenced);
         }
         let previous = expected.map(|_| self.producer);
-        let begun =
-            |producer, previous| Transaction { producer, previous, state: TransactionState::Empty, ..self.clone() };
+        let begun = |producer, previous| Transaction {
+            producer,
+            previous,
+            state: TransactionState::Empty,
+            integrity: Integrity::Intact,
+            ..self.clone()
+        };
         match expected {
             Some(expected) if !is_new && expected.epoch != epoch => match self.previous {
                 // It comes again: the answer was lost.
@@ -118,6 +136,8 @@ impl Transaction {
                 }
                 _ => Err(TransactionError::Fenced),
             },
+            // The next epoch may have been given to another producer before a recovery.
+            None if self.integrity != Integrity::Intact => Ok(begun(Producer { id: new_id, epoch: 0 }, None)),
             _ if is_exhausted(epoch) => Ok(begun(Producer { id: new_id, epoch: 0 }, previous)),
             _ => Ok(begun(Producer { id, epoch: epoch + 1 }, previous)),
         }
@@ -128,7 +148,14 @@ impl Transaction {
         if producer.id != self.producer.id {
             return Err(TransactionError::UnknownProducer);
         }
-        if producer.epoch != self.producer.epoch { Err(TransactionError::Fenced) } else { Ok(()) }
+        if producer.epoch != self.producer.epoch {
+            return Err(TransactionError::Fenced);
+        }
+        if self.integrity == Integrity::Pending {
+            let reason = "the transaction is being checked after a PostgreSQL restart or failover";
+            return Err(StoreError::Contended(reason.to_owned()).into());
+        }
+        Ok(())
     }
 
     /// `renews`: the producer gets a new epoch with each end (KIP-890).
@@ -143,6 +170,14 @@ impl Transaction {
         let is_repeat = renews && has_ended && self.previous == Some(producer);
         if !is_repeat {
             self.check_member(producer)?;
+        }
+        if !is_repeat && self.integrity == Integrity::Unconfirmed {
+            return match self.state {
+                _ if !commits => Ok(Ending::Now),
+                // A retry of the stored commit, or the commit of a lost transaction: only a fatal error leaves both open.
+                CompleteCommit if !renews => Err(TransactionError::Fenced),
+                _ => Ok(Ending::Incomplete),
+            };
         }
         match self.state {
             Ongoing => Ok(Ending::Now),
@@ -183,7 +218,13 @@ mod tests {
     }
 
     fn transaction(id: i64, epoch: i16, state: TransactionState) -> Transaction {
-        Transaction { producer: producer(id, epoch), previous: None, state, timeout_ms: 1 }
+        Transaction {
+            producer: producer(id, epoch),
+            previous: None,
+            state,
+            timeout_ms: 1,
+            integrity: Integrity::Intact,
+        }
     }
 
     fn code<T>(result: Result<T, TransactionError>) -> &'static str {

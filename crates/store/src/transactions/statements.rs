@@ -7,7 +7,12 @@ use crate::{
 
 /// Fragment: what [`Transaction`](super::rules::Transaction) is read from.
 const COLUMNS: &str = "t.transactional_id, t.producer_id, t.producer_epoch, t.previous_producer_id, t.previous_epoch, t.state, \
-    t.timeout_ms, floor(extract(epoch FROM t.started_at) * 1000)::bigint AS started_ms";
+    t.timeout_ms, floor(extract(epoch FROM t.started_at) * 1000)::bigint AS started_ms, \
+    t.unconfirmed_by = '{}' AS is_confirmed, t.confirm_before > clock_timestamp() AS may_be_confirmed";
+
+/// Fragment: the same and what else `Locked` is read from.
+const LOCKED: &str = "{columns}, {kafka_recovery_epoch}() AS recovery_epoch, \
+    (extract(epoch FROM t.changed_at) * 1000000)::bigint AS changed_us, (extract(epoch FROM now()) * 1000000)::bigint AS now_us";
 
 const IS_LATE: &str = "t.state = 'Ongoing' AND t.started_at + t.timeout_ms * interval '1 millisecond' < now()";
 
@@ -16,7 +21,7 @@ const BATCHES: &str = "m.topic_id = p.topic_id AND m.partition_id = p.partition_
     AND m.enqueue_seq BETWEEN p.first_seq AND p.last_seq AND m.kafka_flags & 16 <> 0";
 
 statements! {
-    pub(super) struct TransactionStatements where columns = COLUMNS, is_late = IS_LATE, batches = BATCHES, enqueued_ms = ENQUEUED_MS,
+    pub(super) struct TransactionStatements where columns = COLUMNS, locked = LOCKED, is_late = IS_LATE, batches = BATCHES, enqueued_ms = ENQUEUED_MS,
         record_columns = RECORD_COLUMNS, row_columns = ROW_COLUMNS, only_row_arrays = ONLY_ROW_ARRAYS.as_str(),
         enqueued_at = AFTER_ROW_ARRAYS.as_str();
 
@@ -29,25 +34,27 @@ statements! {
     next_producer_id: "SELECT {kafka_new_producer_id}() AS producer_id";
 
     /// ($1 transactional id) → the transaction, which nobody else changes until the commit.
-    hold: "SELECT {columns} FROM {kafka_transaction} t WHERE t.transactional_id = $1 \
+    hold: "SELECT {locked} FROM {kafka_transaction} t WHERE t.transactional_id = $1 \
         AND (SELECT {kafka_limit_lock_wait}()) FOR UPDATE";
 
     /// The same; others may use it, too, but nobody changes its state.
-    share: "SELECT {columns} FROM {kafka_transaction} t WHERE t.transactional_id = $1 \
+    share: "SELECT {locked} FROM {kafka_transaction} t WHERE t.transactional_id = $1 \
         AND (SELECT {kafka_limit_lock_wait}()) FOR SHARE";
 
-    /// ($1 transactional id, $2 producer id, $3 its epoch, $4 the id before, $5 its epoch, $6 state, $7 time-out in ms). Its
-    /// time begins when it becomes ongoing, and is told after its end, too.
+    /// ($1 transactional id, $2 producer id, $3 its epoch, $4 the id before, $5 its epoch, $6 state, $7 time-out in ms,
+    /// $8 whether its writes are intact). Its time begins when it becomes ongoing, and is told after its end, too.
     save: "UPDATE {kafka_transaction} t SET producer_id = $2, producer_epoch = $3, previous_producer_id = $4, \
           previous_epoch = $5, state = $6, timeout_ms = $7, changed_at = now(), \
+          unconfirmed_by = CASE WHEN $8 THEN '{}' ELSE t.unconfirmed_by END, confirm_before = '-infinity', \
           started_at = CASE WHEN $6 = 'Empty' THEN NULL WHEN $6 = 'Ongoing' AND t.state <> 'Ongoing' THEN now() \
             ELSE t.started_at END \
         WHERE t.transactional_id = $1";
 
-    /// ($1 transactional id, $2 producer id, $3 its epoch, $4 topic ids, $5 partition ids) → has_all: these are part of its
-    /// transaction, which is ongoing. It begins, if there is none.
+    /// ($1 transactional id, $2 producer id, $3 its epoch, $4 topic ids, $5 partition ids, $6 recovery epoch) → has_all: these
+    /// are part of its transaction, which is ongoing. It begins, if there is none, unless a recovery has yet to check its state.
     begin_or_look: "WITH begun AS (UPDATE {kafka_transaction} SET state = 'Ongoing', changed_at = now(), started_at = now() \
           WHERE transactional_id = $1 AND producer_id = $2 AND producer_epoch = $3 AND state <> 'Ongoing' \
+            AND (unconfirmed_by = '{}' OR confirm_before <= clock_timestamp()) AND {kafka_recovery_epoch}() = $6 \
             AND (SELECT {kafka_limit_lock_wait}()) RETURNING producer_id), \
         asked AS (SELECT * FROM unnest($4::bigint[], $5::int[]) AS k(topic_id, partition_id)), \
         added AS (INSERT INTO {kafka_transaction_partition} (topic_id, partition_id, producer_id) \
@@ -72,12 +79,19 @@ statements! {
         LEFT JOIN LATERAL (SELECT * FROM {kafka_transaction} t WHERE t.producer_id = k.producer_id FOR KEY SHARE SKIP LOCKED) t ON true \
         LEFT JOIN {kafka_transaction_partition} p ON p.producer_id = k.producer_id";
 
-    /// ($1 topic ids, $2 partition ids, $3 producer ids, $4 first seqs, $5 last seqs of what was written).
-    extend: "UPDATE {kafka_transaction_partition} p SET first_seq = coalesce(p.first_seq, k.first_seq), last_seq = k.last_seq \
-        FROM unnest($1::bigint[], $2::int[], $3::bigint[], $4::bigint[], $5::bigint[]) \
-          AS k(topic_id, partition_id, producer_id, first_seq, last_seq) \
+    /// ($1 topic ids, $2 partition ids, $3 producer ids, $4 first seqs, $5 last seqs, $6 record counts of what was written).
+    extend: "UPDATE {kafka_transaction_partition} p SET first_seq = coalesce(p.first_seq, k.first_seq), last_seq = k.last_seq, \
+          records = p.records + k.records \
+        FROM unnest($1::bigint[], $2::int[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bigint[]) \
+          AS k(topic_id, partition_id, producer_id, first_seq, last_seq, records) \
         WHERE p.topic_id = k.topic_id AND p.partition_id = k.partition_id AND p.producer_id = k.producer_id \
           AND (SELECT {kafka_limit_lock_wait}())";
+
+    /// ($1 producer id) → topic_name, partition_id of a partition that has fewer of the transaction's records than were written.
+    incomplete_partition: "SELECT t.topic_name, p.partition_id FROM {kafka_transaction_partition} p \
+        JOIN {topic} t ON t.id = p.topic_id AND t.kafka_deleted_at IS NULL \
+        WHERE p.producer_id = $1 AND p.records > (SELECT coalesce(sum(m.kafka_batch_records), 0) FROM {message} m WHERE {batches}) \
+        LIMIT 1";
 
     /// ($1 slot, $2 its fencing) → whether the gateway still has the slot.
     has_slot: "SELECT EXISTS (SELECT FROM {kafka_coordinator_slot} WHERE slot = $1 AND fencing = $2) AS has_slot";
@@ -159,11 +173,11 @@ statements! {
     timed_out: "SELECT t.transactional_id FROM {kafka_transaction} t WHERE {is_late}";
 
     /// ($1 transactional id) → the transaction, as `hold`, if its time is up.
-    hold_late: "SELECT {columns} FROM {kafka_transaction} t WHERE t.transactional_id = $1 AND {is_late} \
+    hold_late: "SELECT {locked} FROM {kafka_transaction} t WHERE t.transactional_id = $1 AND {is_late} \
         AND (SELECT {kafka_limit_lock_wait}()) FOR UPDATE";
 
     /// ($1 producer id, $2 topic ids, $3 partition ids) → the transaction, as `hold`, if it is ongoing in one of these.
-    hold_hanging: "SELECT {columns} FROM {kafka_transaction} t WHERE t.producer_id = $1 AND t.state = 'Ongoing' \
+    hold_hanging: "SELECT {locked} FROM {kafka_transaction} t WHERE t.producer_id = $1 AND t.state = 'Ongoing' \
         AND EXISTS (SELECT FROM {kafka_transaction_partition} p JOIN unnest($2::bigint[], $3::int[]) AS k(topic_id, partition_id) \
           ON p.topic_id = k.topic_id AND p.partition_id = k.partition_id WHERE p.producer_id = $1) FOR UPDATE OF t";
 

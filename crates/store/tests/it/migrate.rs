@@ -7,7 +7,7 @@ use testkit::TestDatabase;
 use crate::{ADVISORY_LOCKS, number, run, texts};
 
 pub const DATAHUB_MADE: &str = include_str!("sql/datahub_made.sql");
-pub const SCRIPTS: [&str; 43] = [
+pub const SCRIPTS: [&str; 46] = [
     "V001__pgqueue.sql",
     "V002__gateway.sql",
     "V003__groups.sql",
@@ -30,6 +30,7 @@ pub const SCRIPTS: [&str; 43] = [
     "V020__waiting_offsets.sql",
     "V021__retention_state.sql",
     "V022__outbox_order.sql",
+    "V023__recovery.sql",
     "R__functions.sql",
     "R__kafka_segments.sql",
     "R__kafka_transactions.sql",
@@ -48,6 +49,8 @@ pub const SCRIPTS: [&str; 43] = [
     "R__kafka_retention_limits.sql",
     "R__kafka_retention.sql",
     "R__kafka_partman.sql",
+    "R__kafka_sequences.sql",
+    "R__kafka_recovery.sql",
     "R__records.sql",
     "R__outbox.sql",
     "R__privileges.sql",

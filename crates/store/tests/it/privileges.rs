@@ -39,7 +39,7 @@ async fn the_scripts_restrict_every_definer_function() {
     assert!(report.repaired.is_empty() && report.remaining.is_empty(), "{report:#?}");
     assert!(functions_where(&mut sql, "prosecdef").await.len() >= 8);
     for flaw in [
-        "has_function_privilege('public', oid, 'EXECUTE') AND proname <> 'metadata_queue_kafka_detect_recovery'",
+        "has_function_privilege('public', oid, 'EXECUTE')",
         "'search_path=pg_catalog, pg_temp' <> ALL (coalesce(proconfig, '{}'))",
     ] {
         assert_eq!(functions_where(&mut sql, &format!("prosecdef AND {flaw}")).await, [""; 0], "{flaw}");

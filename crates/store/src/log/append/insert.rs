@@ -79,7 +79,8 @@ async fn write(
         .bind(work.iter().map(|item| item.partition.lock_key()).collect::<Vec<i64>>())
         .bind(expected.iter().map(|seq| seq.get()).collect::<Vec<i64>>());
     let mut written = HashMap::with_capacity(work.len());
-    for row in arrays.bind(locks).fetch_all(connection).await? {
+    let recovery_epoch = work.first().map(|item| item.memory.recovery_epoch);
+    for row in arrays.bind(locks).bind(recovery_epoch).fetch_all(connection).await? {
         let partition = PartitionKey::read(&row)?;
         let log_start = Seq::new(row.try_get("log_start_seq")?).offset();
         let at = AppendedAt { log_start, time_ms: None, has_transaction: row.try_get("has_transaction")? };

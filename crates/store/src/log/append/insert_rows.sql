@@ -2,7 +2,8 @@ WITH part AS (
     SELECT * FROM unnest($1::bigint[], $2::int[], $4::bigint[]) AS p(topic_id, partition_id, next_seq)
 ), locked AS MATERIALIZED (
     SELECT l.topic_id, l.partition_id, l.log_start_seq,
-           l.next_seq = part.next_seq AND l.partition_id < l.partition_count AS is_expected
+           l.next_seq = part.next_seq AND l.partition_id < l.partition_count
+           AND coalesce((SELECT {kafka_recovery_epoch}()) = {recovery_epoch}, false) AS is_expected
       FROM {kafka_lock_partitions}($1, $2, $3) l JOIN part USING (topic_id, partition_id)
 ), written AS (
     INSERT INTO {message} ({row_columns})

@@ -14,9 +14,19 @@ pub(super) struct PartitionMemory {
     /// Running maximum of the record timestamps.
     pub(super) max_timestamp: i64,
     pub(super) producers: Producers,
+    /// The recovery epoch in which all of this was true.
+    pub(super) recovery_epoch: i32,
 }
 
 impl PartitionMemory {
+    /// Drops the state of an earlier recovery epoch, including the log end: the topic id may now be another topic's.
+    pub(super) fn enter_epoch(&mut self, recovery_epoch: i32) {
+        if std::mem::replace(&mut self.recovery_epoch, recovery_epoch) != recovery_epoch {
+            self.forget();
+            self.next_seq = None;
+        }
+    }
+
     /// All but the end, which the gateway never gives out twice; that is looked up before the next append.
     pub(super) fn forget(&mut self) {
         self.producers.forget_all();

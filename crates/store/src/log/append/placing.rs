@@ -79,6 +79,10 @@ impl Placing {
                 SequenceVerdict::Duplicate(stored) => Placed::Repeat(stored),
                 SequenceVerdict::OutOfOrder => Placed::OutOfOrder,
                 SequenceVerdict::TooEarly => Placed::TooEarly,
+                SequenceVerdict::UnconfirmedGap => {
+                    producers.await_retry(header);
+                    Placed::TooEarly
+                }
                 SequenceVerdict::StaleEpoch => Placed::StaleEpoch,
             });
             if verdict == SequenceVerdict::Append {

@@ -41,17 +41,41 @@ impl StoredBatch {
     }
 }
 
+/// Why the table may lack a producer's latest batches.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct MissingRecords {
+    /// Records were deleted after its last stored batch; at most so many of its sequence numbers are affected.
+    pub(super) max_deleted: i64,
+    /// A recovery followed its last stored batch, and may have lost any number of records.
+    pub(super) was_recovered: bool,
+}
+
 /// The newest epoch of a producer on one partition and its last batches, oldest first.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct ProducerEntry {
     pub(super) epoch: i16,
     next_sequence: i32,
     batches: VecDeque<StoredBatch>,
+    pub(super) missing: MissingRecords,
 }
 
 impl ProducerEntry {
     pub(super) fn new(epoch: i16, newest: StoredBatch) -> Self {
-        Self { epoch, next_sequence: advance(newest.last_sequence(), 1), batches: VecDeque::from([newest]) }
+        Self { batches: VecDeque::from([newest]), ..Self::expecting(epoch, advance(newest.last_sequence(), 1)) }
+    }
+
+    fn expecting(epoch: i16, next_sequence: i32) -> Self {
+        Self { epoch, next_sequence, batches: VecDeque::new(), missing: MissingRecords::default() }
+    }
+
+    /// The offset after its last batch.
+    pub(super) fn end_offset(&self) -> Option<Offset> {
+        self.batches.back().map(|last| Offset::new(last.base_offset.get() + i64::from(last.record_count)))
+    }
+
+    /// How many sequence numbers a batch skips, if any.
+    pub(super) fn skipped_by(&self, batch: &BatchHeader) -> Option<i32> {
+        ahead(batch.base_sequence, if batch.producer_epoch == self.epoch { self.next_sequence } else { 0 })
     }
 
     pub(super) fn push_older(&mut self, stored: StoredBatch) {
@@ -64,6 +88,7 @@ impl ProducerEntry {
         }
         self.next_sequence = advance(stored.last_sequence(), 1);
         self.batches.push_back(stored);
+        self.missing = MissingRecords::default();
     }
 }
 
@@ -75,6 +100,8 @@ pub(super) enum SequenceVerdict {
     OutOfOrder,
     /// Out of order, and the batch that belongs before it was refused for a while only: both are sent again.
     TooEarly,
+    /// Out of order after a recovery: accepted if the producer retries it without an earlier batch.
+    UnconfirmedGap,
     StaleEpoch,
 }
 
@@ -85,6 +112,8 @@ struct Awaited {
     base_sequence: i32,
     /// Its producer was told to try again.
     comes_again: bool,
+    /// It had the verdict [`SequenceVerdict::UnconfirmedGap`].
+    follows_gap: bool,
     since: Instant,
 }
 
@@ -108,7 +137,7 @@ impl Producers {
     pub(super) fn learn(&mut self, producer_id: i64, entry: Option<ProducerEntry>) {
         let awaited = || {
             let Awaited { epoch, base_sequence: next_sequence, .. } = *self.refused.get(&producer_id)?;
-            Some(ProducerEntry { epoch, next_sequence, batches: VecDeque::new() })
+            Some(ProducerEntry::expecting(epoch, next_sequence))
         };
         self.entries.insert(producer_id, entry.or_else(awaited));
     }
@@ -116,7 +145,7 @@ impl Producers {
     /// A producer that has no batch in the table begins with sequence 0.
     pub(super) fn expect_first(&mut self, batch: &BatchHeader) {
         if let Some(entry @ None) = self.entries.get_mut(&batch.producer_id) {
-            *entry = Some(ProducerEntry { epoch: batch.producer_epoch, next_sequence: 0, batches: VecDeque::new() });
+            *entry = Some(ProducerEntry::expecting(batch.producer_epoch, 0));
         }
     }
 
@@ -130,11 +159,18 @@ impl Producers {
             self.entries.remove(&batch.producer_id); // to be learnt again, with this
         }
         let (epoch, base_sequence) = (batch.producer_epoch, batch.base_sequence);
-        let first = Awaited { epoch, base_sequence, comes_again, since: Instant::now() };
+        let first = Awaited { epoch, base_sequence, comes_again, follows_gap: false, since: Instant::now() };
         let known = self.refused.entry(batch.producer_id).or_insert(first);
         if known.epoch < batch.producer_epoch {
             *known = first;
         }
+    }
+
+    /// Records a batch with the verdict [`SequenceVerdict::UnconfirmedGap`].
+    pub(super) fn await_retry(&mut self, batch: &BatchHeader) {
+        let (epoch, base_sequence) = (batch.producer_epoch, batch.base_sequence);
+        let awaited = Awaited { epoch, base_sequence, comes_again: true, follows_gap: true, since: Instant::now() };
+        self.refused.insert(batch.producer_id, awaited);
     }
 
     /// A batch is in the table: none before it is waited for. Not before, or what was sent behind a refused batch
@@ -168,7 +204,7 @@ impl Producers {
             return SequenceVerdict::StaleEpoch;
         }
         if batch.producer_epoch > entry.epoch {
-            return if batch.base_sequence == 0 { SequenceVerdict::Append } else { self.gap(batch) };
+            return if batch.base_sequence == 0 { SequenceVerdict::Append } else { self.gap(entry, batch) };
         }
         let repeat = entry
             .batches
@@ -179,19 +215,25 @@ impl Producers {
         }
         match batch.base_sequence == entry.next_sequence {
             true => SequenceVerdict::Append,
-            false => self.gap(batch),
+            false => self.gap(entry, batch),
         }
     }
 
     /// librdkafka answers OUT_OF_ORDER_SEQUENCE_NUMBER with a new epoch, under which it also repeats the batch before:
     /// a second time, if that one was stored after all and only its answer was lost with the connection to Postgres.
-    fn gap(&self, batch: &BatchHeader) -> SequenceVerdict {
-        match self.refused.get(&batch.producer_id) {
-            Some(first)
-                if first.comes_again && first.epoch == batch.producer_epoch && first.since.elapsed() < GIVEN_UP =>
-            {
-                SequenceVerdict::TooEarly
-            }
+    ///
+    /// A gap is accepted where the table has lost the batches before it (storage.md D6).
+    fn gap(&self, entry: &ProducerEntry, batch: &BatchHeader) -> SequenceVerdict {
+        let awaited = self.refused.get(&batch.producer_id).filter(|first| {
+            first.comes_again && first.epoch == batch.producer_epoch && first.since.elapsed() < GIVEN_UP
+        });
+        let is_first = awaited.is_none_or(|first| ahead(batch.base_sequence, first.base_sequence).is_none());
+        let is_retry = awaited.is_some_and(|first| first.follows_gap && first.base_sequence == batch.base_sequence);
+        match entry.skipped_by(batch).filter(|_| is_first) {
+            Some(skipped) if i64::from(skipped) <= entry.missing.max_deleted => SequenceVerdict::Append,
+            Some(_) if entry.missing.was_recovered && is_retry => SequenceVerdict::Append,
+            Some(_) if entry.missing.was_recovered => SequenceVerdict::UnconfirmedGap,
+            _ if awaited.is_some() => SequenceVerdict::TooEarly,
             _ => SequenceVerdict::OutOfOrder,
         }
     }
@@ -203,6 +245,11 @@ impl Producers {
             _ => *entry = Some(ProducerEntry::new(batch.producer_epoch, stored)),
         }
     }
+}
+
+/// How far a sequence number is ahead of another one, allowing for wraparound; `None` if it is not ahead.
+fn ahead(sequence: i32, of: i32) -> Option<i32> {
+    Some(sequence.wrapping_sub(of) & i32::MAX).filter(|distance| (1..=i32::MAX / 2).contains(distance))
 }
 
 /// Sequences run from 0 to 2147483647 and wrap to 0 (`DefaultRecordBatch.incrementSequence`).
@@ -236,6 +283,33 @@ mod tests {
             offset += i64::from(record_count);
         }
         producers
+    }
+
+    fn with_missing(missing: MissingRecords) -> Producers {
+        let mut producers = with_batches(&[(0, 10)]);
+        producers.entries.get_mut(&7).unwrap().as_mut().unwrap().missing = missing;
+        producers
+    }
+
+    #[test]
+    fn deleted_records_explain_a_gap_of_their_size() {
+        let mut producers = with_missing(MissingRecords { max_deleted: 3, was_recovered: false });
+        assert_eq!(producers.check(&header(3, 13, 1)), SequenceVerdict::Append);
+        assert_eq!(producers.check(&header(3, 14, 1)), SequenceVerdict::OutOfOrder);
+        assert_eq!(producers.check(&header(3, 9, 1)), SequenceVerdict::OutOfOrder);
+        producers.refused(&header(3, 12, 1), true);
+        assert_eq!(producers.check(&header(3, 13, 1)), SequenceVerdict::TooEarly);
+    }
+
+    #[test]
+    fn after_a_recovery_only_the_retried_earliest_batch_may_follow_a_gap() {
+        let mut producers = with_missing(MissingRecords { max_deleted: 0, was_recovered: true });
+        for sequence in [21, 20] {
+            assert_eq!(producers.check(&header(3, sequence, 1)), SequenceVerdict::UnconfirmedGap);
+            producers.await_retry(&header(3, sequence, 1));
+        }
+        assert_eq!(producers.check(&header(3, 21, 1)), SequenceVerdict::TooEarly);
+        assert_eq!(producers.check(&header(3, 20, 1)), SequenceVerdict::Append);
     }
 
     #[test]

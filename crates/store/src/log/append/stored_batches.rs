@@ -1,25 +1,51 @@
 //! Producers that are not remembered are looked up in the rows that carry their batches (storage.md D6).
 
 use sqlx::{PgConnection, Row};
+use wire::batch::BatchHeader;
 
-use super::sequence::{BATCHES_TO_RETAIN, ProducerEntry, Producers, StoredBatch};
-use crate::{error::StoreError, log::Log, offset::Seq, partition::PartitionKey};
+use super::sequence::{BATCHES_TO_RETAIN, MissingRecords, ProducerEntry, Producers, StoredBatch};
+use crate::{
+    error::StoreError,
+    log::Log,
+    offset::{Offset, Seq},
+    partition::PartitionKey,
+};
 
-/// Looks up those of the producers that `producers` does not know.
+/// Looks up the producers of these batches that `producers` does not know.
 pub(super) async fn learn(
     producers: &mut Producers,
     log: &Log,
     connection: &mut PgConnection,
     partition: PartitionKey,
-    producer_ids: impl Iterator<Item = i64>,
+    batches: &[&BatchHeader],
 ) -> Result<(), StoreError> {
-    for producer_id in producer_ids.filter(|id| *id >= 0) {
-        if !producers.knows(producer_id) {
-            let entry = stored_batches(log, connection, partition, producer_id).await?;
-            producers.learn(producer_id, entry);
+    for batch in batches {
+        if batch.producer_id < 0 || producers.knows(batch.producer_id) {
+            continue;
         }
+        let mut entry = stored_batches(log, connection, partition, batch.producer_id).await?;
+        if let Some(entry) = &mut entry
+            && let Some(end) = entry.end_offset()
+            && entry.skipped_by(batch).is_some()
+        {
+            entry.missing = missing_records(log, connection, partition, end).await?;
+        }
+        producers.learn(batch.producer_id, entry);
     }
     Ok(())
+}
+
+/// Whether the log may have lost records at or after an offset.
+async fn missing_records(
+    log: &Log,
+    connection: &mut PgConnection,
+    partition: PartitionKey,
+    from: Offset,
+) -> Result<MissingRecords, StoreError> {
+    let statement = log.state.statements.missing_records().bind(partition.topic_id).bind(partition.partition_id);
+    let row = statement.bind(from.get()).fetch_one(connection).await?;
+    let max_deleted = if row.try_get("has_deleted")? { row.try_get("later_offsets")? } else { 0 };
+    Ok(MissingRecords { max_deleted, was_recovered: row.try_get("was_recovered")? })
 }
 
 /// The last batches of a producer on a partition.

@@ -130,14 +130,16 @@ fn written(work: &[Work], parts: &[Option<Part>]) -> Vec<Written> {
             if !header.is_transactional() {
                 continue;
             }
-            let last_seq = first_seq.plus(i64::from(header.records_count) - 1);
+            let records = i64::from(header.records_count);
+            let last_seq = first_seq.plus(records - 1);
             match written[first..].iter_mut().find(|before| before.producer_id == header.producer_id) {
-                Some(before) => before.last_seq = last_seq,
+                Some(before) => (before.last_seq, before.records) = (last_seq, before.records + records),
                 None => written.push(Written {
                     partition: item.partition,
                     producer_id: header.producer_id,
                     first_seq,
                     last_seq,
+                    records,
                 }),
             }
         }
@@ -159,6 +161,9 @@ async fn lock(
         .bind(work.iter().map(|item| item.partition.lock_key()).collect::<Vec<i64>>())
         .fetch_all(connection)
         .await?;
+    if let Some(item) = work.first() {
+        log.recovery.verify(item.memory.recovery_epoch, rows.first())?;
+    }
     rows.iter()
         .map(|row| {
             let partition = PartitionKey::read(row)?;
@@ -196,8 +201,8 @@ async fn place(
         raised.inspect_err(|error| item.is_isolated = error.is_contended())?;
     }
     let producers = &mut item.memory.producers;
-    let producer_ids = item.pending.iter().map(|pending| pending.append.batch.header.producer_id);
-    stored_batches::learn(producers, log, connection, item.partition, producer_ids).await?;
+    let headers: Vec<&BatchHeader> = item.pending.iter().map(|pending| &pending.append.batch.header).collect();
+    stored_batches::learn(producers, log, connection, item.partition, &headers).await?;
     for append in item.pending.iter().map(|pending| &pending.append).filter(|append| append.begins_at_zero) {
         let header = &append.batch.header;
         if header.is_transactional() {

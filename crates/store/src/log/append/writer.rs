@@ -145,6 +145,8 @@ impl Writer {
     }
 
     async fn write_on(&self, connection: &mut PgConnection, work: &mut [Work]) -> Result<Vec<Outcome>, StoreError> {
+        let recovery_epoch = self.log.recovery.epoch(connection).await?;
+        work.iter_mut().for_each(|item| item.memory.enter_epoch(recovery_epoch));
         let inserted = if self.line == Line::Locked { None } else { insert(&self.log, connection, work).await? };
         let outcomes = match inserted {
             Some(outcomes) => outcomes,
@@ -157,7 +159,24 @@ impl Writer {
             // The wait of the commit that they repeat may have been cut short.
             self.log.state.statements.wait_for_standby().execute(connection).await?;
         }
+        self.acknowledge(recovery_epoch, work, &outcomes)?;
         Ok(outcomes)
+    }
+
+    /// Records what producers are about to be acknowledged, for comparison after a recovery.
+    fn acknowledge(&self, recovery_epoch: i32, work: &[Work], outcomes: &[Outcome]) -> Result<(), StoreError> {
+        self.log.recovery.acknowledge(recovery_epoch, |acknowledged| {
+            for (item, outcome) in work.iter().zip(outcomes) {
+                let Outcome::Written(part) = outcome else { continue };
+                let end = part.placing.next_seq.offset();
+                for batch in part.placing.stored(&item.pending) {
+                    acknowledged.log_end(item.partition, end);
+                    if let Some(at_ms) = part.at.time_ms.filter(|_| batch.is_transactional()) {
+                        acknowledged.transactional_append(batch.producer_id, item.partition, end, at_ms);
+                    }
+                }
+            }
+        })
     }
 
     /// The writer's connection, made anew after an error or if the server has gone meanwhile. Where

@@ -76,6 +76,10 @@ impl ReadAhead {
         state.is_looked_after
     }
 
+    pub(in crate::log) fn clear(&self) {
+        self.lock().expected.clear();
+    }
+
     pub(in crate::log) fn forget_topic(&self, topic_id: i64) {
         self.lock().expected.retain(|place, _| place.partition.topic_id != topic_id);
     }

@@ -147,8 +147,8 @@ impl Log {
     pub(super) async fn read_range(&self, place: Place, limit: ReadLimit, end: Offset) -> Result<Range, StoreError> {
         let Place { partition, offset, isolation } = place;
         let new_range = || RangeBuilder::new(self.cluster.leader_epoch(), limit).for_reader(isolation);
-        // Others may have appended more, which a reader may have unless it waits for the end of a transaction.
-        let before = if isolation == Isolation::ReadCommitted { end.seq() } else { Seq::MAX };
+        // Later records may belong to a leader epoch that this gateway has not seen yet (storage.md D20).
+        let before = end.seq();
         let mut range = new_range();
         let mut connection = self.db.acquire_for_reads().await?;
         let mut row_bytes = self.state.waiters.row_bytes(partition);

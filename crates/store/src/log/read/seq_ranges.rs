@@ -97,6 +97,10 @@ impl SeqRanges {
         }
     }
 
+    pub(in crate::log) fn clear(&self) {
+        self.lock().forget(|_| true);
+    }
+
     pub(in crate::log) fn forget_topic(&self, topic_id: i64) {
         self.lock().forget(|partition| partition.topic_id == topic_id);
     }

@@ -8,9 +8,6 @@ use serde::Serialize;
 use super::script::{REPEATABLE, VERSIONED};
 use crate::database::Tables;
 
-/// SECURITY DEFINER functions that every role may execute, without the prefix.
-const PUBLIC_FUNCTIONS: [&str; 1] = ["kafka_detect_recovery"];
-
 /// The parameter of `drift.sql`.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Declared {
@@ -101,7 +98,7 @@ impl Function {
         Some(Function {
             signature: format!("{name}({})", types.join(", ")),
             is_definer,
-            allows_public: !is_definer || PUBLIC_FUNCTIONS.contains(&short_name),
+            allows_public: !is_definer,
             search_path: search_path.map(|path| path.trim().to_owned()),
         })
     }

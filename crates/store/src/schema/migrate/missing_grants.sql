@@ -6,6 +6,7 @@ WITH relations(privileges, names) AS (VALUES
         kafka_outbox, kafka_outbox_commit, kafka_scram_credential, kafka_acl, kafka_delegation_token}'::text[]),
     ('{SELECT,UPDATE,DELETE}', '{message_group_lease}'),
     ('{SELECT,UPDATE}', '{kafka_cluster, kafka_coordinator_slot}'),
+    ('{SELECT}', '{kafka_epoch, kafka_epoch_start}'),
     ('{SELECT,USAGE}', '{message_id_seq}'),
     ('{USAGE}', '{kafka_producer_id_seq}')
 )
@@ -17,6 +18,7 @@ SELECT format('GRANT %s ON %s TO %I', string_agg(privilege, ', '), $2::text || n
 UNION ALL
 SELECT format('GRANT EXECUTE ON FUNCTION %s TO %I', f.signature, current_user)
   FROM jsonb_to_recordset($1::jsonb->'functions') f(signature text, allows_public boolean)
- WHERE (f.allows_public OR starts_with(f.signature, $2::text || 'kafka_add_time_partition('))
+ WHERE (f.allows_public OR substr(split_part(f.signature, '(', 1), length($2::text) + 1)
+            IN ('kafka_add_time_partition', 'kafka_recovery_epoch', 'kafka_recover', 'kafka_check_sequences'))
    AND NOT has_function_privilege(to_regprocedure(f.signature), 'EXECUTE')
 ORDER BY 1

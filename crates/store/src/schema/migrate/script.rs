@@ -55,7 +55,7 @@ static PGQUEUE_DATAHUB: Script = script!("V001__pgqueue.datahub.sql");
 pub(super) static FIRST: [&Script; 2] = [&PGQUEUE_LEAN, &PGQUEUE_DATAHUB];
 
 /// Applied once each, in this order, after the pgQueue tables are there.
-pub(super) static VERSIONED: [Script; 21] = [
+pub(super) static VERSIONED: [Script; 22] = [
     script!("V002__gateway.sql"),
     script!("V003__groups.sql"),
     script!("V004__kafka_partition_lease.sql"),
@@ -77,10 +77,11 @@ pub(super) static VERSIONED: [Script; 21] = [
     script!("V020__waiting_offsets.sql"),
     script!("V021__retention_state.sql"),
     script!("V022__outbox_order.sql"),
+    script!("V023__recovery.sql"),
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 21] = [
+pub(super) static REPEATABLE: [Script; 23] = [
     script!("R__functions.sql"),
     script!("R__kafka_segments.sql"),
     script!("R__kafka_transactions.sql"),
@@ -99,13 +100,15 @@ pub(super) static REPEATABLE: [Script; 21] = [
     script!("R__kafka_retention_limits.sql"),
     script!("R__kafka_retention.sql"),
     script!("R__kafka_partman.sql"),
+    script!("R__kafka_sequences.sql"),
+    script!("R__kafka_recovery.sql"),
     script!("R__records.sql"),
     script!("R__outbox.sql"),
     script!("R__privileges.sql"),
 ];
 
 /// Of the texts of [`REPEATABLE`], raised with each change, by which gateways of two versions at one database know whose are newer.
-const REVISION: u32 = 1;
+const REVISION: u32 = 2;
 
 /// What the ledger calls a revision. Like that of a numbered script, a name that a gateway does not know is of a newer one.
 const REVISION_NAME: &str = "V_functions_";
@@ -185,7 +188,7 @@ mod tests {
     fn a_change_of_the_functions_is_another_revision() {
         let all: String = REPEATABLE.iter().map(Script::checksum).collect();
         let now = Sha256::digest(all).iter().take(8).map(|byte| format!("{byte:02x}")).collect::<String>();
-        assert_eq!((REVISION, now.as_str()), (1, "c31e02efab44afb8"), "raise REVISION, and put both here");
+        assert_eq!((REVISION, now.as_str()), (2, "4de9bd5c2b9f7310"), "raise REVISION, and put both here");
     }
 
     #[test]

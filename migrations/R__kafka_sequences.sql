@@ -1,0 +1,113 @@
+-- Keeps identity sequences ahead of the stored ids (storage.md D20). Logical replication and some restores copy the rows but
+-- not the sequences.
+
+-- step: find and advance sequences that are behind
+-- Returns the sequences that were behind. only_table: a table name without the prefix, or NULL for all tables.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_check_sequences(repair boolean, only_table text DEFAULT NULL)
+RETURNS SETOF text
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET jit = off
+AS $$
+DECLARE
+    table_name  text;
+    id_sequence regclass;
+    highest     bigint;
+    is_behind   boolean;
+BEGIN
+    FOREACH table_name IN ARRAY ARRAY['content_type', 'topic', 'message', 'consumer_offset', 'message_group_lease',
+                                      'consumer_registration', 'kafka_outbox'] LOOP
+        CONTINUE WHEN table_name <> only_table;
+        id_sequence := pg_get_serial_sequence('__SCHEMA__.__PREFIX___' || table_name, 'id');
+        CONTINUE WHEN id_sequence IS NULL;
+        IF table_name = 'topic' THEN
+            -- A new topic must not inherit the records, or the pending deletion, of a deleted one.
+            highest := greatest((SELECT max(id) FROM __SCHEMA__.__PREFIX___topic),
+                                (SELECT max(topic_id) FROM __SCHEMA__.__PREFIX___kafka_deleted_topic),
+                                (SELECT max(topic_id) FROM __SCHEMA__.__PREFIX___kafka_outbox_commit),
+                                (SELECT max(topic_id) FROM __SCHEMA__.__PREFIX___kafka_epoch_start));
+        ELSIF table_name = 'message' THEN
+            -- While the index on id is being built, max(id) would scan the table.
+            CONTINUE WHEN EXISTS (SELECT FROM pg_index WHERE NOT indisvalid
+                                     AND indexrelid = to_regclass('__SCHEMA__.idx___PREFIX___message_id'));
+            highest := greatest((SELECT max(id) FROM __SCHEMA__.__PREFIX___message),
+                                (SELECT max(greatest("position", commit_order)) FROM __SCHEMA__.__PREFIX___kafka_outbox_commit));
+        ELSE
+            EXECUTE format('SELECT max(id) FROM __SCHEMA__.__PREFIX___%s', table_name) INTO highest;
+        END IF;
+        CONTINUE WHEN highest IS NULL OR highest <= pg_sequence_last_value(id_sequence);
+        BEGIN
+            -- Without the lock, a second session could move the sequence back. Rolling this block back releases the lock
+            -- before the caller's transaction ends; setval is not rolled back.
+            PERFORM pg_advisory_xact_lock('pg_class'::regclass::int, id_sequence::int);
+            EXECUTE format('SELECT last_value + is_called::int <= $1 FROM %s', id_sequence) INTO is_behind USING highest;
+            IF is_behind AND repair THEN
+                PERFORM setval(id_sequence, highest);
+            END IF;
+            RAISE SQLSTATE 'PQ001';
+        EXCEPTION WHEN SQLSTATE 'PQ001' THEN
+            NULL;
+        END;
+        IF is_behind THEN
+            RETURN NEXT id_sequence::text;
+        END IF;
+    END LOOP;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_check_sequences FROM PUBLIC;
+
+-- step: advance a restarted sequence before an insert uses it
+-- Reading the highest id for every statement would be too slow, so only a sequence near its start value is checked. In a
+-- SERIALIZABLE transaction that read could cause a serialization failure, so there only an unused sequence is checked.
+-- Arguments: the trigger's table, then the table that owns the sequence if that is another one.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence()
+RETURNS trigger
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    id_table   CONSTANT text := TG_ARGV[TG_NARGS - 1];
+    near_start CONSTANT int := CASE current_setting('transaction_isolation') WHEN 'serializable' THEN 0 ELSE 100 END;
+BEGIN
+    IF TG_RELID IS DISTINCT FROM to_regclass('__SCHEMA__.__PREFIX___' || TG_ARGV[0]) THEN
+        RAISE EXCEPTION 'this trigger function cannot be used on table %', TG_RELID::regclass
+            USING ERRCODE = 'insufficient_privilege';
+    END IF;
+    IF coalesce(pg_sequence_last_value(to_regclass('__SCHEMA__.__PREFIX___' || id_table || '_id_seq')), 0) <= near_start THEN
+        PERFORM __SCHEMA__.__PREFIX___kafka_check_sequences(true, id_table);
+    END IF;
+    RETURN NULL;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence FROM PUBLIC;
+
+-- step: the trigger on content_type (brief SHARE ROW EXCLUSIVE)
+CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___content_type
+    FOR EACH STATEMENT EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('content_type');
+
+-- step: the trigger on topic (brief SHARE ROW EXCLUSIVE)
+CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___topic
+    FOR EACH STATEMENT EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('topic');
+
+-- step: the trigger on message (brief SHARE ROW EXCLUSIVE)
+CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___message
+    FOR EACH STATEMENT EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('message');
+
+-- step: the trigger on consumer_offset (brief SHARE ROW EXCLUSIVE)
+CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___consumer_offset
+    FOR EACH STATEMENT EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('consumer_offset');
+
+-- step: the trigger on message_group_lease (brief SHARE ROW EXCLUSIVE)
+CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___message_group_lease
+    FOR EACH STATEMENT EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('message_group_lease');
+
+-- step: the trigger on consumer_registration (brief SHARE ROW EXCLUSIVE)
+CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___consumer_registration
+    FOR EACH STATEMENT EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('consumer_registration');
+
+-- step: the trigger on kafka_outbox_commit, whose commit order is a message id (brief SHARE ROW EXCLUSIVE)
+CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___kafka_outbox_commit
+    FOR EACH STATEMENT EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('kafka_outbox_commit', 'message');
