@@ -118,7 +118,7 @@ lint: setup-lint
 	cargo deny check licenses bans sources
 	scripts/lint/citations.py
 	scripts/lint/cycles.py
-	scripts/lint/sizes.py
+	scripts/lint/linters.sh
 	compat-tests/suites/report.py --check
 
 # Without optimisation it is built in half the time, and checks in three seconds all the same.

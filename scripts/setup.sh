@@ -3,7 +3,7 @@
 # cannot install. Does nothing, and asks for no rights, where everything is there.
 #
 #   scripts/setup.sh dev     C compiler, PostgreSQL server and psql, kcat
-#   scripts/setup.sh lint    C compiler, Python
+#   scripts/setup.sh lint    C compiler, Python with venv, ShellCheck
 #   scripts/setup.sh test    C compiler, PostgreSQL server and psql, PgBouncer, kcat, Python with venv, Prometheus
 #   scripts/setup.sh compat  and a JDK with Maven, Go, Node.js, libevent
 #   scripts/setup.sh bench   C compiler, PostgreSQL with psql and pgbench, Python with venv, a JDK with Maven
@@ -46,7 +46,8 @@ need_build() {
 need_lint() {
     need cc build-essential
     need_openssl
-    need python3 python3
+    need_python
+    need shellcheck shellcheck
 }
 
 # What the first commands in the README call.

@@ -1,18 +1,37 @@
 #!/usr/bin/env python3
-"""No cycle among the files of a crate: a module uses its children or is used by them, not both.
+"""No dependency cycle between sibling directories of a crate, at any depth.
+
+A directory includes its subdirectories and its module file (`log.rs` for `log/`). Files within a directory may use each other.
 
     cycles.py [CRATE…]      all crates without names
 """
 
 import sys
 from collections import deque
+from pathlib import PurePath
 
 import modules
 import rust
 
+#: Accepted dependencies against the layering: (crate, user, used).
+EXCEPTIONS = {
+    # Metrics and quotas are keyed by `Api`.
+    ("gateway", "metrics/", "api/"),
+    ("gateway", "quotas/", "api/"),
+    # Handlers reserve memory from the connection's budget.
+    ("gateway", "api/", "net/"),
+    # Denied requests are logged through `LogLimit`.
+    ("gateway", "acl/", "net/"),
+    ("gateway", "authentication/", "net/"),
+    # Options are parsed into the types of the modules that they configure.
+    ("store", "config/", "database/"),
+    ("store", "config/", "record/"),
+    ("store", "config/", "schema/"),
+}
+
 
 def cycle(arrows):
-    """The shortest cycle, as files in order; `None` if there is none."""
+    """The shortest cycle, as nodes in order; `None` if there is none."""
     best = None
     for start in sorted(arrows):
         before, queue = {}, deque([start])
@@ -39,11 +58,30 @@ def cycles(arrows):
         left[way[-1]].discard(way[0])
 
 
-def describe(crate, arrows, way):
-    lines = [f"crates/{crate}: a cycle of {len(way)} files"]
-    for file, to in zip(way, way[1:] + way[:1]):
-        lines.append(f"    {file} uses {', '.join(sorted(arrows[file][to]))} of {to}")
-    return "\n".join(lines)
+def between_directories(arrows, files):
+    """Reduces dependencies between files to {directory: {sibling directory: descriptions of the uses}}."""
+    directories = {parent for file in files for parent in PurePath(file).parents}
+
+    def enclosing(file):
+        module = PurePath(file).with_suffix("")
+        return [f"{path}/" for path in [*reversed(module.parents), module] if path in directories]
+
+    found = {}
+    for file, targets in arrows.items():
+        for target, names in targets.items():
+            for user, used in zip(enclosing(file), enclosing(target)):
+                if user != used:
+                    found.setdefault(user, {}).setdefault(used, []).append(f"{file} uses {', '.join(sorted(names))} of {target}")
+                    break
+    return found
+
+
+def findings(crate, files):
+    arrows = between_directories(modules.Crate(files).arrows(), files)
+    checked = {user: [used for used in arrows[user] if (crate, user, used) not in EXCEPTIONS] for user in arrows}
+    for way in cycles(checked):
+        uses = [use for user, used in zip(way, way[1:] + way[:1]) for use in sorted(arrows[user][used])]
+        yield "\n    ".join([f"crates/{crate}: dependency cycle {' -> '.join(way + way[:1])}", *uses])
 
 
 def sources(crate):
@@ -55,8 +93,7 @@ def main(wanted):
     crates = sorted(path.parent.name for path in (rust.ROOT / "crates").glob("*/Cargo.toml"))
     found = []
     for crate in wanted or crates:
-        arrows = modules.Crate(sources(crate)).arrows()
-        found += [describe(crate, arrows, way) for way in cycles(arrows)]
+        found += findings(crate, sources(crate))
     print("\n".join(found) if found else f"cycles: none in {', '.join(wanted or crates)}")
     return 1 if found else 0
 

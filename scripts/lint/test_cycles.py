@@ -1,18 +1,38 @@
-"""Files that use each other are told, with the names that tie them; what only declares or re-exports is no use."""
+"""Cycles between directories, and the dependencies between files from which they are derived."""
 
 import unittest
 
 import rust
-from cycles import cycles, describe
+from cycles import cycles, findings
 from modules import Crate
 
 
 def told(sources):
     arrows = Crate(sources).arrows()
-    return [describe("x", arrows, way) for way in cycles(arrows)]
+    return [[f"{file} uses {', '.join(sorted(arrows[file][to]))} of {to}" for file, to in zip(way, way[1:] + way[:1])]
+            for way in cycles(arrows)]
 
 
-class Cycles(unittest.TestCase):
+class Directories(unittest.TestCase):
+    def test_files_within_a_directory_may_use_each_other(self):
+        sources = {"lib.rs": "mod a;", "a.rs": "mod x;\nmod y;\npub struct A(x::X);",
+                   "a/x.rs": "pub struct X(super::A, super::y::Y);", "a/y.rs": "pub struct Y(super::x::X);"}
+        self.assertTrue(told(sources))
+        self.assertEqual(list(findings("x", sources)), [])
+
+    def test_directories_form_a_cycle_although_their_files_do_not(self):
+        for parent, path in [("", "crate"), ("p/", "crate::p")]:
+            sources = {"lib.rs": "mod p;", "p.rs" if parent else "lib.rs": "mod a;\nmod b;",
+                       f"{parent}a.rs": "mod x;\npub struct A;", f"{parent}a/x.rs": f"use {path}::b::B;",
+                       f"{parent}b/mod.rs": "mod y;\npub struct B;", f"{parent}b/y.rs": f"use {path}::a::A;"}
+            self.assertEqual(told(sources), [])
+            (found,) = findings("x", sources)
+            self.assertIn(f"{parent}a/ -> {parent}b/ -> {parent}a/", found)
+            self.assertIn(f"{parent}b/y.rs uses A of {parent}a.rs", found)
+            self.assertEqual(list(findings("x", {**sources, f"{parent}b/y.rs": ""})), [])
+
+
+class FileDependencies(unittest.TestCase):
     def assert_cycle(self, sources, *parts):
         found = told(sources)
         self.assertEqual(len(found), 1, found)
@@ -22,7 +42,6 @@ class Cycles(unittest.TestCase):
     def test_a_parent_that_uses_what_uses_it(self):
         self.assert_cycle(
             {"lib.rs": "mod a;\npub struct S;\nfn f() { a::g(); }", "a.rs": "use crate::S;\npub fn g() -> S { S }"},
-            "crates/x: a cycle of 2 files",
             "a.rs uses S of lib.rs",
             "lib.rs uses g of a.rs",
         )
@@ -52,7 +71,7 @@ class Cycles(unittest.TestCase):
         self.assert_cycle(
             {"lib.rs": "mod a;\nmod b;\nmod c;", "a.rs": "use crate::b::B;\npub struct A;",
              "b.rs": "use crate::c::C;\npub struct B;", "c.rs": "use crate::a::A;\npub struct C;"},
-            "a cycle of 3 files",
+            "a.rs uses B of b.rs", "b.rs uses C of c.rs", "c.rs uses A of a.rs",
         )
 
     def test_a_list_that_a_macro_turns_into_paths(self):
