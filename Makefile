@@ -1,26 +1,36 @@
 # Everything a newcomer needs; each target installs what it is missing (scripts/setup.sh).
 
-GATEWAY := target/debug/pgqueue-gateway
+GATEWAY := $(or $(CARGO_TARGET_DIR),target)/debug/pgqueue-gateway
 # The clients that need no more than Rust, C and Python.
 CLIENTS := rust-rdkafka,confluent-kafka,kafka-python,kafka-python-2.0.2,aiokafka,kcat
+# CI adds these to the matrix. They need a JDK, Go and Node.js.
+CI_CLIENTS := java-newest,franz-go,sarama,kafkajs
 # The table of request fields, from the jars of the Apache Kafka whose answers count as right.
 GENERATE := scripts/generate_shapes.py "$$(compat-tests/apache-kafka/server.sh jars)"/kafka-clients-*.jar
 
-# Of PostgreSQL: the oldest and the newest, a part of the tests each, where CI is set; else all of them.
-VERSIONS := $(if $(CI),--quick 14 18,14 15 16 17 18)
+TESTS := test-build test-rust test-runner test-lint test-clients test-datahub test-metrics
+# Maximum number of compatibility targets that run concurrently.
+JOBS := 1
+RUN_COMPAT := compat-tests/targets/run.py --gateway $(GATEWAY) --jobs $(JOBS)
+comma := ,
 
-.PHONY: dev lint test test-rust test-runner test-lint test-clients test-datahub test-metrics
-# In this order.
-COMPAT := clients librdkafka suites differential authorizer logins readme debezium containers tools copied postgres pgbouncer generated
-
-.PHONY: compat $(addprefix compat-,$(COMPAT)) generate soak soak-loops soak-load bench bench-smoke profile setup-lint setup-test setup-compat
+.PHONY: dev lint test $(TESTS)
+.PHONY: compat compat-resume compat-report generate soak soak-loops soak-load bench bench-smoke profile setup-lint setup-test setup-compat
 
 dev: ## a private Postgres and the gateway on 127.0.0.1:9092
 	@scripts/setup.sh dev
 	cargo build --release -p cli
 	@exec target/release/pgqueue-gateway dev
 
-test: test-rust test-runner test-lint test-clients test-datahub test-metrics ## what Rust, C, Python and PostgreSQL can run
+test: setup-test ## what Rust, C, Python and PostgreSQL can run; continues after a failure and prints each target's time
+	@status=0; for target in $(TESTS); do \
+	  started=$$(date +%s); result=ok; \
+	  $(MAKE) --no-print-directory $$target || { status=1; result=FAILED; }; \
+	  echo "$$target: $$result, $$(($$(date +%s) - started)) s"; \
+	  [ $$target-$$result != test-build-FAILED ] || break; \
+	done; exit $$status
+
+test-build: setup-test $(GATEWAY)
 
 # Most tests wait for something most of the time.
 test-rust: setup-test
@@ -28,13 +38,13 @@ test-rust: setup-test
 
 test-runner: setup-test ## the runner of the matrix itself
 	cd compat-tests && python3 -m unittest runner.test_runner
+	cd compat-tests/targets && python3 -m unittest
 
 test-lint: ## the checks of `make lint`
 	cd scripts/lint && python3 -m unittest
 
-# CI runs `make compat` too, which has all clients with topics of rows.
-test-clients: setup-test $(GATEWAY)
-	$(if $(CI),,compat-tests/run.py --gateway $(GATEWAY) --clients $(CLIENTS) --quick)
+test-clients: $(if $(CI),setup-compat,setup-test) $(GATEWAY)
+	compat-tests/run.py --gateway $(GATEWAY) --clients $(CLIENTS)$(if $(CI),$(comma)$(CI_CLIENTS)) --quick
 	PGQUEUE_GATEWAY_DEFAULT_STORAGE_FORMAT=batches compat-tests/run.py --gateway $(GATEWAY) --clients $(CLIENTS) --quick --no-groups
 
 test-datahub: setup-test $(GATEWAY) ## a real file from kcat to pgQueue; pgQueue and Kafka on each kind of schema
@@ -43,38 +53,18 @@ test-datahub: setup-test $(GATEWAY) ## a real file from kcat to pgQueue; pgQueue
 test-metrics: setup-test $(GATEWAY) ## metrics, alerts and dashboard, by a Prometheus
 	compat-tests/metrics/run.sh test $(GATEWAY)
 
-# One after the other; each by itself, so that --keep-going runs all of them.
-compat: $(addprefix compat-,$(COMPAT)) ## the clients of all languages, applications, Kafka's tools and answers, docker/ and examples/
+compat: setup-compat $(GATEWAY) ## the clients of all languages, applications, Kafka's tools and answers, docker/ and examples/
+	rm -rf .dev/results
+	$(RUN_COMPAT)
 
-compat-clients: setup-compat $(GATEWAY)
-	compat-tests/run.py --gateway $(GATEWAY) --quick --suites
-compat-librdkafka: setup-compat $(GATEWAY)
-	compat-tests/librdkafka/run.sh build
-	compat-tests/librdkafka/run.sh settings $(GATEWAY)
-compat-suites: setup-compat $(GATEWAY)
-	compat-tests/suites/run.sh test $(GATEWAY)
-compat-differential: setup-compat $(GATEWAY)
-	compat-tests/differential/run.sh test $(GATEWAY)
-compat-authorizer: setup-compat $(GATEWAY)
-	compat-tests/differential/run.sh authorizer $(GATEWAY)
-compat-logins: setup-compat $(GATEWAY)
-	compat-tests/logins/run.sh test $(GATEWAY)
-compat-readme: setup-compat $(GATEWAY)
-	compat-tests/readme/run.sh test $(GATEWAY)
-compat-debezium: setup-compat $(GATEWAY)
-	compat-tests/debezium/run.sh test $(GATEWAY)
-compat-containers: setup-compat $(GATEWAY)
-	compat-tests/containers/run.sh test $(GATEWAY)
-compat-tools: setup-compat $(GATEWAY)
-	compat-tests/kafka-tools/run.sh compare $(GATEWAY)
-compat-copied: setup-compat $(GATEWAY)
-	compat-tests/kafka-tools/run.sh copied $(GATEWAY)
-compat-postgres: setup-compat $(GATEWAY)
-	compat-tests/postgres/run.sh $(VERSIONS)
-compat-pgbouncer: setup-compat $(GATEWAY)
-	compat-tests/postgres/pgbouncer.sh
-compat-generated: setup-compat
-	$(GENERATE) --check
+compat-resume: setup-compat $(GATEWAY) ## the targets that failed or have no recorded result
+	$(RUN_COMPAT) --resume
+
+compat-report: ## writes docs/compatibility.md from the recorded results
+	compat-tests/targets/report.py --publish $(if $(PARTIAL),--partial)
+
+compat-%: setup-compat $(GATEWAY) ## one target or group of compat-tests/targets/catalog.py
+	$(RUN_COMPAT) $*
 
 generate: setup-compat ## what is generated and committed: the table of request fields
 	$(GENERATE)
@@ -119,7 +109,7 @@ lint: setup-lint
 	scripts/lint/citations.py
 	scripts/lint/cycles.py
 	scripts/lint/linters.sh
-	compat-tests/suites/report.py --check
+	compat-tests/targets/report.py --check
 
 # Without optimisation it is built in half the time, and checks in three seconds all the same.
 setup-lint:

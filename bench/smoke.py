@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A few ratios of the benchmark within a minute and a half, for CI: fails where one is at less than half its figure.
+"""A few ratios of the benchmark within a minute and a half: fails where one is at less than half its figure.
 
 Never an absolute time: what disturbs the machine disturbs both sides of a ratio. Ends with `N passed, N failed`.
 """

@@ -75,6 +75,9 @@ def main():
     # As Ctrl-C does: a gateway that was started must not stay behind.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
     work = Path(os.environ.get("COMPAT_WORK") or HERE.parent / ".dev" / "compat").resolve() / "matrix"
+    if options.suite:
+        # A separate directory for its logs, so that suites can run concurrently.
+        work, options.clients, options.parts = work / options.suite, (), ()
     (work / "logs").mkdir(parents=True, exist_ok=True)
     tally = matrix.Tally()
     try:
@@ -88,7 +91,9 @@ def main():
                 groups.run(clients, bootstrap, options.quick, tally)
             if "admin" in options.parts:
                 admin.run(clients, bootstrap, tally)
-            if options.suites:
+            if options.suite:
+                suites.run_all([(HERE / options.suite, SUITES[options.suite])], 1, bootstrap, work, tally)
+            elif options.suites:
                 chosen = [(HERE / name, verb) for name, verb in SUITES.items() if name not in LEFT_OUT]
                 suites.run_all(chosen, options.jobs, bootstrap, work, tally)
     except Failed as error:
@@ -127,6 +132,7 @@ def parse_options():
         ("--no-groups", ["records", "transactions", "admin"], "no consumer groups"),
     ):
         only.add_argument(option, dest="parts", action="store_const", const=parts, default=PARTS, help=what)
+    only.add_argument("--suite", choices=SUITES, help="only this suite or application, without the matrix")
     parser.add_argument("--suites", action="store_true", help=f"then {', '.join(map(' '.join, SUITES.items()))}")
     parser.add_argument("--jobs", type=int, default=2, help="clients or suites at work at the same time (%(default)s)")
     return parser.parse_args()

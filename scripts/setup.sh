@@ -84,6 +84,7 @@ need_compat() {
     need npm npm
     # What stands in for containers in the tests of docker/ and examples/.
     need curl curl
+    need ps procps
     need ip iproute2
     need prometheus prometheus
     need systemd-analyze systemd

@@ -110,6 +110,8 @@ wait_ready() {
 stop() {
   local dir=$1 tries=$((patience * 5))
   running "$dir" || return 0
+  # A pid file that an interrupted run left behind may name an unrelated process by now.
+  [[ $(ps -ww -o args= -p "$(<"$dir/pid")") == *kafka.Kafka* ]] || { rm "$dir/pid"; return; }
   kill "$(<"$dir/pid")"
   while running "$dir"; do
     if ((tries-- == 0)); then

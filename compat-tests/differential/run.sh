@@ -30,7 +30,7 @@ compare() {
 }
 
 case "${1:-}" in
-  build) make_venv "$work/venv" "$here/requirements.txt" ;;
+  build) make_venv "$work/venv" "$here/requirements.txt"; "$kafka" jars >/dev/null ;;
   test)
     [[ $# -ge 2 ]] || { echo "usage: run.sh test BINARY [CASE...]" >&2; exit 2; }
     make_venv "$work/venv" "$here/requirements.txt"

@@ -19,7 +19,11 @@ build() {
   fetch_jars "$here/../kafka-tools/3.9" "$tools"
   # It brings librdkafka with its tests.
   crate=$(crate_sources rdkafka-sys)
-  [[ $crate == "$(cat "$work/built" 2>/dev/null)" ]] && return
+  if [[ $crate == "$(cat "$work/built" 2>/dev/null)" ]]; then
+    # The build may come from another checkout.
+    ln -sfn "$here/kafka/bin" "$work/kafka/bin"
+    return
+  fi
   rm -rf "$work"
   mkdir -p "$work/kafka"
   cp -r "$crate/librdkafka" "$work/source"

@@ -139,7 +139,7 @@ def run(tests, work, bootstrap, name, setting):
 
     def timed(test):
         started = time.monotonic()
-        return test, complaint(test, work, variables), time.monotonic() - started
+        return test, complaint(test, work, variables, name), time.monotonic() - started
 
     alone = [test.removeprefix(ALONE) for test in tests if test.startswith(ALONE)]
     results = []
@@ -156,7 +156,7 @@ def numbers(work):
     return sorted({path.name[:4] for path in (work / "source/tests").glob("0*-*.c*")})
 
 
-def complaint(test, work, variables):
+def complaint(test, work, variables, setting):
     """Runs `NUMBER`, or of it the parts whose names begin with what stands behind: `NUMBER PART`. What is wrong, or ''."""
     number, _, part = test.partition(" ")
     environment = {
@@ -167,7 +167,7 @@ def complaint(test, work, variables):
         "LD_LIBRARY_PATH": f"{work}/source/src:{work}/source/src-cpp",
         **({"SUBTESTS": part} if part else {}),
     }
-    log = work / "logs" / f"{test.replace(' ', '-')}.log"
+    log = work / "logs" / f"{setting}-{test.replace(' ', '-')}.log"
     # One after the other, none that has a mock in the place of the server, none that is known to fail.
     command = ["./test-runner", "-p1", "-L", "-K"]
     with open(log, "wb") as output:

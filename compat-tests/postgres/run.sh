@@ -55,6 +55,8 @@ is_quick=
 (($# > 0)) || { echo "usage: run.sh [--quick] VERSION..." >&2; exit 2; }
 mkdir -p "$work"
 (cd "$root" && cargo test --workspace --no-run --message-format=json >"$work/built.json")
+# As in `make test-rust`: the tests mostly wait.
+export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$((2 * $(nproc)))}
 passed=0
 failed=0
 for version in "$@"; do

@@ -11,7 +11,7 @@ from .capability import for_group
 
 BUILD_SECONDS = 1800
 VERB_SECONDS = 180
-SUITE_SECONDS = 900
+SUITE_SECONDS = 1800
 
 
 class Failed(Exception):

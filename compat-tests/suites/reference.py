@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Runs the suites that need nothing but a server at Apache Kafka, and notes in reference.json how many tests of their lists pass
-there: what fails at both is the test's, not ours. `report.py` has it in its page then.
+there: what fails at both is the test's, not ours. `../targets/report.py` has it in its page then.
 
     reference.py [SUITE...]     those of RUNS, or all
 """
@@ -13,9 +13,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-from report import REFERENCE, ROOT
-
 HERE = Path(__file__).resolve().parent
+ROOT = HERE.parent.parent
+REFERENCE = HERE / "reference.json"
 SERVER = HERE.parent / "apache-kafka/server.sh"
 #: By the names that they have in the page.
 RUNS = {

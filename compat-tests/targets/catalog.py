@@ -1,0 +1,80 @@
+"""The targets of `make compat`. Commands are run by the shell in compat-tests, with $GATEWAY set to the binary."""
+
+from typing import NamedTuple
+
+
+class Target(NamedTuple):
+    name: str
+    description: str
+    command: str
+    #: Folders whose `run.sh build` is called first. Builds never overlap, because targets share them.
+    builds: tuple[str, ...] = ()
+    #: Targets with the same resource (a fixed port, a work directory) never run concurrently.
+    resource: str = ""
+    #: The part that CI runs, or "" if CI does not run the target.
+    in_ci: str = ""
+
+
+def script(name: str, description: str, folder: str, verb: str = "test", resource: str = "", in_ci: str = "") -> Target:
+    return Target(name, description, f'{folder}/run.sh {verb} "$GATEWAY"', (folder,), resource, in_ci)
+
+
+def on_default_gateway(group: str, folder: str, description: str) -> Target:
+    return Target(f"{group}-{folder}", description, f'./run.py --gateway "$GATEWAY" --suite {folder}', (folder,))
+
+
+def suite(name: str, description: str, resource: str = "", suffix: str = "") -> Target:
+    return Target(f"suites-{name}{suffix}", description, f'suites/run.sh test "$GATEWAY" {name}', ("suites",), resource)
+
+
+def postgres(version: int, in_ci: str = "") -> Target:
+    command = f"postgres/run.sh ${{CI:+--quick}} {version}"
+    return Target(f"postgres-{version}", f"Store and gateway tests on PostgreSQL {version}", command, (), "postgres", in_ci)
+
+
+#: In starting order: the longest targets and resources come first.
+TARGETS = (
+    postgres(18, in_ci="core modules"),
+    *map(postgres, (14, 17, 16, 15)),
+    on_default_gateway("suites", "librdkafka", "librdkafka's tests"),
+    script("suites-librdkafka-settings", "librdkafka's tests that need ACLs, SASL or racks", "librdkafka", "settings"),
+    suite("kafka-go", "segmentio/kafka-go's tests", "port-9092"),
+    suite("rdkafka", "The rdkafka crate's tests", "port-9092"),
+    script("containers", "Every command in `docker` and `examples`", "containers", resource="port-9092"),
+    Target("clients", "Records, transactions, groups and admin APIs of every client", './run.py --gateway "$GATEWAY" --quick',
+           ("logins",), "clients"),
+    script("logins", "SASL and TLS authentication of the clients", "logins", resource="clients"),
+    suite("sarama", "sarama's tests, on five gateways"),
+    script("differential", "Responses compared with Apache Kafka", "differential", "test", "reference-broker", "all"),
+    script("authorizer", "ACL decisions compared with Apache Kafka", "differential", "authorizer", "reference-broker", "fewer ACL sets"),
+    script("tools", "Output of Kafka's command-line tools compared with Apache Kafka", "kafka-tools", "compare", "reference-broker"),
+    on_default_gateway("suites", "franz-go", "franz-go's tests"),
+    suite("franz-go", "franz-go's tests that need SASL or batch storage", suffix="-settings"),
+    suite("kfake", "Apache Kafka's tests, as ported by franz-go"),
+    suite("kafka-python", "kafka-python's tests"),
+    suite("rskafka", "rskafka's tests"),
+    on_default_gateway("apps", "streams", "Kafka Streams"),
+    on_default_gateway("apps", "transactions", "Transactions of the Java client"),
+    on_default_gateway("apps", "connect", "Kafka Connect and MirrorMaker 2"),
+    on_default_gateway("apps", "spark", "Spark Structured Streaming"),
+    on_default_gateway("apps", "flink", "Flink"),
+    on_default_gateway("apps", "spring-kafka", "Spring for Apache Kafka"),
+    on_default_gateway("apps", "quixstreams", "Quix Streams"),
+    on_default_gateway("apps", "faust-streaming", "Faust"),
+    script("debezium", "Debezium on the gateway's own database", "debezium"),
+    script("copied", "Kafka's transactional copier under `kill -9`", "kafka-tools", "copied"),
+    script("readme", "The commands in the README", "readme"),
+    Target("pgbouncer", "Pooler tests on a PgBouncer that tracks prepared statements", "postgres/pgbouncer.sh"),
+    Target("generated", "The generated table of request fields is current",
+           '../scripts/generate_shapes.py "$(apache-kafka/server.sh jars)"/kafka-clients-*.jar --check', ("differential",), in_ci="all"),
+)
+
+
+def select(name: str) -> list[Target]:
+    """The target with this name, else the group with this prefix. `ci` selects the targets that CI runs."""
+    if name == "ci":
+        return [target for target in TARGETS if target.in_ci]
+    if name == "librdkafka":
+        return select("suites-librdkafka") + select("suites-librdkafka-settings")
+    exact = [target for target in TARGETS if target.name == name]
+    return exact or [target for target in TARGETS if target.name.startswith(f"{name}-")]

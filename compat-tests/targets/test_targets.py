@@ -1,0 +1,65 @@
+"""Recording and reporting never present a failed, missing or shortened run as a complete pass."""
+
+import contextlib
+import io
+import runpy
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+from unittest import mock
+
+import report
+from catalog import TARGETS, Target
+from results import ROOT, Result, count, load
+from run import Run
+
+PASSED = Result("aaa", False, False, "2026-01-01", 2, 0, 1)
+
+
+class Recording(unittest.TestCase):
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.directory = Path(directory.name)
+
+    def record(self, *targets):
+        with contextlib.redirect_stdout(io.StringIO()), mock.patch.dict("os.environ", COMPAT_WORK=str(self.directory)):
+            Run(Path("unused"), self.directory).all(list(targets), jobs=2)
+        return {name: (result.passed, result.failed, result.failed_attempts) for name, result in load(self.directory).items()}
+
+    def test_counts(self):
+        cargo = "test result: ok. 3 passed; 0 failed; 0 ignored\n"
+        self.assertEqual(count(cargo * 2, 0), (6, 0))
+        self.assertEqual(count(cargo + "    1 passed, 0 failed\n9 passed, 2 failed\n", 1), (9, 2))
+        self.assertEqual(count("9 passed, 0 failed\n", 1), (9, 1))
+        self.assertEqual(count("", 0), (0, 1))
+
+    def test_a_rerun_replaces_only_its_own_result_and_counts_the_failed_attempt(self):
+        first, second = (Target(name, "", "echo 2 passed, 0 failed") for name in "ab")
+        self.assertEqual(self.record(first._replace(builds=("missing",)), second), {"a": (0, 1, 0), "b": (2, 0, 0)})
+        self.assertEqual(self.record(first), {"a": (2, 0, 1), "b": (2, 0, 0)})
+
+    def test_targets_with_the_same_resource_do_not_overlap(self):
+        command = f"cd '{self.directory}' && mkdir busy && sleep 0.2 && rmdir busy && echo 1 passed, 0 failed"
+        self.assertEqual(self.record(*(Target(name, "", command, resource="port") for name in "ab")), {"a": (1, 0, 0), "b": (1, 0, 0)})
+
+
+class Reporting(unittest.TestCase):
+    def test_the_page_states_what_ran(self):
+        whole = {target.name: PASSED for target in TARGETS}
+        self.assertIn(f"All {len(TARGETS)} targets ran on revision `aaa`,", report.page(whole))
+        self.assertIn("No run is recorded", report.page({}))
+        self.assertIn("Partial run", report.page({"readme": PASSED}))
+        for change, expected in [({"revision": "bbb"}, "revisions `aaa`, `bbb`"), ({"shortened": True}, "Partial run (1 of"),
+                                 ({"modified": True}, "`aaa` (modified)"), ({"failed": 3}, "3 failed**")]:
+            self.assertIn(expected, report.page({**whole, "readme": PASSED._replace(**change)}))
+
+    def test_every_suite_has_a_target(self):
+        commands = [target.command for target in TARGETS]
+        tests = ROOT / "compat-tests"
+        with mock.patch("sys.path", [str(tests / "suites"), *sys.path]):
+            for name in runpy.run_path(str(tests / "run.py"))["SUITES"]:
+                self.assertIn(f'./run.py --gateway "$GATEWAY" --suite {name}', commands)
+            for name in runpy.run_path(str(tests / "suites/suites.py"))["SUITES"]:
+                self.assertIn(f'suites/run.sh test "$GATEWAY" {name}', commands)
