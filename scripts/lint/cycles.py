@@ -13,20 +13,10 @@ from pathlib import PurePath
 import modules
 import rust
 
-#: Accepted dependencies against the layering: (crate, user, used).
-EXCEPTIONS = {
-    # Metrics and quotas are keyed by `Api`.
-    ("gateway", "metrics/", "api/"),
-    ("gateway", "quotas/", "api/"),
-    # Handlers reserve memory from the connection's budget.
-    ("gateway", "api/", "net/"),
-    # Denied requests are logged through `LogLimit`.
-    ("gateway", "acl/", "net/"),
-    ("gateway", "authentication/", "net/"),
-    # Options are parsed into the types of the modules that they configure.
-    ("store", "config/", "database/"),
-    ("store", "config/", "record/"),
-    ("store", "config/", "schema/"),
+#: Shared types that any directory may use, although they are defined inside a higher layer.
+SHARED = {
+    "gateway": ("api/entry", "net/budget", "net/log_limit", "net/shutdown"),
+    "store": ("config",),
 }
 
 
@@ -58,7 +48,7 @@ def cycles(arrows):
         left[way[-1]].discard(way[0])
 
 
-def between_directories(arrows, files):
+def between_directories(arrows, files, shared):
     """Reduces dependencies between files to {directory: {sibling directory: descriptions of the uses}}."""
     directories = {parent for file in files for parent in PurePath(file).parents}
 
@@ -69,6 +59,8 @@ def between_directories(arrows, files):
     found = {}
     for file, targets in arrows.items():
         for target, names in targets.items():
+            if target.startswith(shared):
+                continue
             for user, used in zip(enclosing(file), enclosing(target)):
                 if user != used:
                     found.setdefault(user, {}).setdefault(used, []).append(f"{file} uses {', '.join(sorted(names))} of {target}")
@@ -77,9 +69,8 @@ def between_directories(arrows, files):
 
 
 def findings(crate, files):
-    arrows = between_directories(modules.Crate(files).arrows(), files)
-    checked = {user: [used for used in arrows[user] if (crate, user, used) not in EXCEPTIONS] for user in arrows}
-    for way in cycles(checked):
+    arrows = between_directories(modules.Crate(files).arrows(), files, SHARED.get(crate, ()))
+    for way in cycles(arrows):
         uses = [use for user, used in zip(way, way[1:] + way[:1]) for use in sorted(arrows[user][used])]
         yield "\n    ".join([f"crates/{crate}: dependency cycle {' -> '.join(way + way[:1])}", *uses])
 
