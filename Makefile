@@ -8,7 +8,7 @@ CI_CLIENTS := java-newest,franz-go,sarama,kafkajs
 # The table of request fields, from the jars of the Apache Kafka whose answers count as right.
 GENERATE := scripts/generate_shapes.py "$$(compat-tests/apache-kafka/server.sh jars)"/kafka-clients-*.jar
 
-TESTS := test-build test-rust test-runner test-lint test-clients test-datahub test-metrics
+TESTS := test-build test-rust test-runner test-lint test-clients test-datahub test-upgrade test-metrics
 # Maximum number of compatibility targets that run concurrently.
 JOBS := 1
 RUN_COMPAT := compat-tests/targets/run.py --gateway $(GATEWAY) --jobs $(JOBS)
@@ -49,6 +49,9 @@ test-clients: $(if $(CI),setup-compat,setup-test) $(GATEWAY)
 
 test-datahub: setup-test $(GATEWAY) ## a real file from kcat to pgQueue; pgQueue and Kafka on each kind of schema
 	compat-tests/datahub/run.sh all $(GATEWAY)
+
+test-upgrade: setup-test $(GATEWAY) ## databases written by released versions are intact after the upgrade
+	compat-tests/upgrade/run.sh test $(GATEWAY)
 
 test-metrics: setup-test $(GATEWAY) ## metrics, alerts and dashboard, by a Prometheus
 	compat-tests/metrics/run.sh test $(GATEWAY)
