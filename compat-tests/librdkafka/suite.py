@@ -45,8 +45,10 @@ SETTINGS = {
     # What the cluster has that librdkafka's authors test with (trivup).
     "cluster": Setting(("--num-partitions", "4", "--authorizer", "standard", "--allow-everyone-if-no-acl-found", "true")),
     "noautocreate": Setting(("--auto-create-topics", "false"), variables={"TEST_SCENARIO": "noautocreate"}),
+    # The user must not be a super user: 0081 expects ACLs to restrict it.
     "login": Setting(
-        ("--num-partitions", "4", "--authorizer", "standard", "--super-users", "User:admin", "--connections-max-reauth-ms", "10000"),
+        ("--num-partitions", "4", "--authorizer", "standard", "--allow-everyone-if-no-acl-found", "true",
+         "--connections-max-reauth-ms", "10000"),
         client={"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-512", "sasl.username": "admin",
                 "sasl.password": PASSWORD},
         protocol="SASL_PLAINTEXT",
