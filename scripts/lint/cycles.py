@@ -15,7 +15,7 @@ import rust
 
 #: Shared types that any directory may use, although they are defined inside a higher layer.
 SHARED = {
-    "gateway": ("api/entry", "net/budget", "net/log_limit", "net/shutdown"),
+    "gateway": ("api/entry", "net/batch_memory", "net/budget", "net/log_limit", "net/shutdown"),
     "store": ("config",),
 }
 
