@@ -31,10 +31,10 @@ class Workload(NamedTuple):
 
 
 WORKLOADS = (
-    Workload("rows, large batches", "rows", LIBRDKAFKA_DEFAULTS, 200_000),
-    Workload("rows, batches of 10", "rows", SMALL_BATCHES, 12_000),
-    Workload("batches, large batches", "batches", LIBRDKAFKA_DEFAULTS, 800_000),
-    Workload("batches, batches of 10", "batches", SMALL_BATCHES, 15_000),
+    Workload("rows, large batches", "rows", LIBRDKAFKA_DEFAULTS, 350_000),
+    Workload("rows, batches of 10", "rows", SMALL_BATCHES, 22_000),
+    Workload("batches, large batches", "batches", LIBRDKAFKA_DEFAULTS, 1_600_000),
+    Workload("batches, batches of 10", "batches", SMALL_BATCHES, 22_000),
 )
 
 
@@ -76,8 +76,8 @@ def main() -> int:
     parser.add_argument("--scale", type=float, default=1, help="factor for the number of records (default: 1)")
     parser.add_argument("--tolerance", type=float, default=0.05, help="accepted deviation of the median ratio from 1 (default: 0.05)")
     options = parser.parse_args()
-    if options.rounds < 2 or options.scale <= 0:
-        parser.error("--rounds must be at least 2 and --scale must be positive")
+    if options.rounds < 6 or options.scale <= 0:
+        parser.error("--rounds must be at least 6 (fewer often agree by chance) and --scale must be positive")
     binaries = (options.baseline, options.candidate)
     rates: dict[str, list[tuple[float, float]]] = {workload.name: [] for workload in WORKLOADS}
     with bench_of(options.baseline, SMOKE, with_kafka=False) as bench:
