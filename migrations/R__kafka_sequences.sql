@@ -32,7 +32,7 @@ BEGIN
             CONTINUE WHEN EXISTS (SELECT FROM pg_index WHERE NOT indisvalid
                                      AND indexrelid = to_regclass('__SCHEMA__.idx___PREFIX___message_id'));
             highest := greatest((SELECT max(id) FROM __SCHEMA__.__PREFIX___message),
-                                (SELECT max(greatest("position", commit_order)) FROM __SCHEMA__.__PREFIX___kafka_outbox_commit));
+                                (SELECT max(commit_order) FROM __SCHEMA__.__PREFIX___kafka_outbox_commit));
         ELSE
             EXECUTE format('SELECT max(id) FROM __SCHEMA__.__PREFIX___%s', table_name) INTO highest;
         END IF;
@@ -60,7 +60,7 @@ REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_check_sequences FROM PUBL
 
 -- step: advance a restarted sequence before an insert uses it
 -- Reading the highest id for every statement would be too slow, so only a sequence near its start value is checked. In a
--- SERIALIZABLE transaction that read could cause a serialization failure, so there only an unused sequence is checked.
+-- SERIALIZABLE transaction that read could cause a serialization failure, so it is skipped there.
 -- Arguments: the trigger's table, then the table that owns the sequence if that is another one.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence()
 RETURNS trigger
@@ -69,13 +69,14 @@ SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     id_table   CONSTANT text := TG_ARGV[TG_NARGS - 1];
-    near_start CONSTANT int := CASE current_setting('transaction_isolation') WHEN 'serializable' THEN 0 ELSE 100 END;
+    near_start CONSTANT int := 100;
 BEGIN
     IF TG_RELID IS DISTINCT FROM to_regclass('__SCHEMA__.__PREFIX___' || TG_ARGV[0]) THEN
         RAISE EXCEPTION 'this trigger function cannot be used on table %', TG_RELID::regclass
             USING ERRCODE = 'insufficient_privilege';
     END IF;
-    IF coalesce(pg_sequence_last_value(to_regclass('__SCHEMA__.__PREFIX___' || id_table || '_id_seq')), 0) <= near_start THEN
+    IF coalesce(pg_sequence_last_value(to_regclass('__SCHEMA__.__PREFIX___' || id_table || '_id_seq')), 0) <= near_start
+       AND current_setting('transaction_isolation') <> 'serializable' THEN
         PERFORM __SCHEMA__.__PREFIX___kafka_check_sequences(true, id_table);
     END IF;
     RETURN NULL;

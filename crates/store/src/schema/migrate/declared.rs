@@ -40,20 +40,20 @@ impl Declared {
         let mut declared = Declared { tables: vec![tables.kafka_migration.clone()], ..Declared::default() };
         for step in VERSIONED.iter().chain(&REPEATABLE).flat_map(|script| script.steps(tables)) {
             for statement in statements(&step.sql) {
-                declared.apply(&statement, tables);
+                declared.apply(&statement);
             }
         }
         declared
     }
 
     /// A later statement replaces an earlier one for the same object.
-    fn apply(&mut self, statement: &str, tables: &Tables) {
+    fn apply(&mut self, statement: &str) {
         let optional = ["OR", "REPLACE", "CONSTRAINT", "UNLOGGED", "IF", "NOT", "EXISTS"];
         let words: Vec<&str> = statement.split_whitespace().filter(|word| !optional.contains(word)).collect();
         let relation = words.iter().skip_while(|word| **word != "ON").nth(1).copied().unwrap_or_default();
         match words[..] {
             ["CREATE", "FUNCTION", ..] => {
-                if let Some(function) = Function::parse(statement, tables) {
+                if let Some(function) = Function::parse(statement) {
                     self.functions.retain(|earlier| earlier.signature != function.signature);
                     self.functions.push(function);
                 }
@@ -77,7 +77,7 @@ impl Declared {
 }
 
 impl Function {
-    fn parse(statement: &str, tables: &Tables) -> Option<Function> {
+    fn parse(statement: &str) -> Option<Function> {
         let (name, rest) = statement.split_once("FUNCTION ")?.1.split_once('(')?;
         let mut depth = 0;
         let mut parameters = String::new();
@@ -93,7 +93,6 @@ impl Function {
         }
         let types: Vec<String> = parameters.split(',').filter_map(input_type).collect();
         let is_definer = rest.contains("SECURITY DEFINER");
-        let short_name = name.strip_prefix(&format!("{}.{}_", tables.schema, tables.prefix))?;
         let search_path = rest.lines().find_map(|line| line.strip_prefix("SET search_path = "));
         Some(Function {
             signature: format!("{name}({})", types.join(", ")),
