@@ -8,7 +8,7 @@ CI_CLIENTS := java-newest,franz-go,sarama,kafkajs
 # The table of request fields, from the jars of the Apache Kafka whose answers count as right.
 GENERATE := scripts/generate_shapes.py "$$(compat-tests/apache-kafka/server.sh jars)"/kafka-clients-*.jar
 
-TESTS := test-build test-rust test-runner test-lint test-clients test-datahub test-upgrade test-metrics
+TESTS := test-build test-rust test-runner test-lint test-clients test-datahub test-upgrade test-recovery test-metrics
 # Maximum number of compatibility targets that run concurrently.
 JOBS := 1
 RUN_COMPAT := compat-tests/targets/run.py --gateway $(GATEWAY) --jobs $(JOBS)
@@ -53,6 +53,9 @@ test-datahub: setup-test $(GATEWAY) ## a real file from kcat to pgQueue; pgQueue
 test-upgrade: setup-test $(GATEWAY) ## databases written by released versions are intact after the upgrade
 	compat-tests/upgrade/run.sh test $(GATEWAY)
 
+test-recovery: setup-test $(GATEWAY) ## restores, failovers and a seeded history of operator actions
+	compat-tests/recovery/run.sh test $(GATEWAY)
+
 test-metrics: setup-test $(GATEWAY) ## metrics, alerts and dashboard, by a Prometheus
 	compat-tests/metrics/run.sh test $(GATEWAY)
 
@@ -76,6 +79,7 @@ soak: soak-loops soak-load ## what takes hours
 
 soak-loops: setup-compat $(GATEWAY) ## ends of processes, the whole matrix and random bytes, again and again
 	CHAOS_ROUNDS=500 cargo test -p cli --test it -- chaos cut_off rolling_restart --include-ignored --nocapture --test-threads=1
+	HISTORY_SEED=$$(date +%s) HISTORY_ROUNDS=200 compat-tests/recovery/run.sh test $(GATEWAY) test_history
 	CHAOS_ROUNDS=200 compat-tests/streams/run.sh killed $(GATEWAY)
 	CHAOS_ROUNDS=200 compat-tests/kafka-tools/run.sh copied $(GATEWAY)
 	compat-tests/run.py --gateway $(GATEWAY) --suites
