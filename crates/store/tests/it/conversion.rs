@@ -6,14 +6,14 @@ use std::{
 };
 
 use rand::{Rng, SeedableRng, rngs::StdRng};
-use store::{Offset, OffsetAndTimestamp, StorageFormat};
+use store::{Isolation, Offset, OffsetAndTimestamp, ReadLimit, StorageFormat};
 use testkit::TestDatabase;
 use wire::batch::{Compression, ProducerFields};
 
 use crate::{
     number,
     pgqueue::Worker,
-    read::Read,
+    read::{Read, decode},
     records::{Batch, Log, idempotent, plain},
     run,
     segments::by_sql,
@@ -242,4 +242,19 @@ async fn what_another_gateway_still_writes_in_the_old_format_is_converted_too() 
     };
     let (converted, written) = tokio::join!(convert, write);
     assert_eq!(converted.unwrap(), written);
+}
+
+#[tokio::test]
+async fn a_batch_row_that_ends_beyond_the_cached_log_end_is_not_skipped() {
+    let database = TestDatabase::new().await;
+    let log = Log::create(&database, 1).await;
+    log.append(0, plain(&["a", "b"])).await.unwrap();
+    let cached = log.end(0).await;
+    log.append(0, plain(&["c", "d"])).await.unwrap();
+    assert!(log.convert(StorageFormat::Batches).await > 2);
+    let limit = ReadLimit { max_bytes: 1 << 20, at_least_one: true };
+    for isolation in [Isolation::ReadCommitted, Isolation::ReadUncommitted] {
+        let fetched = log.store.log.fetch(log.key(0), Offset::ZERO, limit, cached, false, isolation.into()).await;
+        assert_eq!(decode(&fetched.unwrap().records).len(), 4);
+    }
 }

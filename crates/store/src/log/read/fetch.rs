@@ -112,6 +112,10 @@ impl Log {
             }
             let until = until.min(end.readable(isolation));
             if range.records.is_empty() && !range.is_cut && offset < until {
+                if end.readable(isolation) > until {
+                    // `convert` may have merged the records into a batch row that ends beyond the old bound.
+                    return Box::pin(self.fetch(partition, offset, limit, end, is_compacted, reader)).await;
+                }
                 range = self.nothing_in(offset..until, limit);
             }
         }
