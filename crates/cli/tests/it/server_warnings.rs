@@ -18,18 +18,13 @@ async fn check_names_each_unsafe_setting_without_superuser_rights() {
     let changes = "CREATE ROLE reader LOGIN PASSWORD 'secret' IN ROLE pg_read_all_data; \
         ALTER ROLE reader SET session_replication_role = replica; \
         ALTER ROLE reader SET temp_file_limit = '1MB'; \
-        ALTER TABLE queue.metadata_queue_message DISABLE TRIGGER USER; \
         CREATE UNLOGGED TABLE public.archive PARTITION OF queue.metadata_queue_message \
             FOR VALUES FROM ('2001-01-01') TO ('2001-01-02'); \
         CREATE UNLOGGED TABLE queue.unrelated ()";
     sqlx::raw_sql(changes).execute(&mut database.connection().await).await.unwrap();
     let after = warnings(&database.url_as("reader"));
-    for expected in [
-        "session_replication_role is replica",
-        "temp_file_limit is 1MB",
-        "ALTER TABLE archive SET LOGGED",
-        "ALTER TABLE queue.metadata_queue_message ENABLE TRIGGER",
-    ] {
+    for expected in ["session_replication_role is replica", "temp_file_limit is 1MB", "ALTER TABLE archive SET LOGGED"]
+    {
         assert!(after.contains(expected), "{expected}: {after}");
     }
     assert!(!after.contains("unrelated"), "{after}");

@@ -29,8 +29,3 @@ UNION ALL
 SELECT format('%1$s is unlogged: a crash or failover resets it; run ALTER %2$s %1$s SET LOGGED',
               c.oid::regclass, CASE c.relkind WHEN 'S' THEN 'SEQUENCE' ELSE 'TABLE' END)
   FROM pg_class c JOIN relation USING (oid) WHERE c.relpersistence = 'u' AND c.relname !~ '_kafka_server_marker'
-UNION ALL
-SELECT format('trigger %1$I on %2$s is disabled, and the gateway depends on it; run ALTER TABLE %2$s ENABLE TRIGGER %1$I',
-              t.tgname, t.tgrelid::regclass)
-  FROM pg_trigger t JOIN relation r ON r.oid = t.tgrelid JOIN pg_proc p ON p.oid = t.tgfoid
- WHERE t.tgenabled IN ('D', 'R') AND starts_with(p.proname, $2)
