@@ -3,8 +3,9 @@
 import contextlib
 import urllib.request
 
+from confluent_kafka import Consumer, KafkaException
 from deployment import Deployment, numbered
-from server import wait_for
+from server import TIMEOUT, wait_for
 
 KEPT, LOST, NEW = numbered("kept", 5), numbered("lost", 5), numbered("new", 8)
 
@@ -77,6 +78,27 @@ class Consumers(Deployment):
         self.without_gateways(restore, lambda: self.enqueue(NEW))
         wait_for("the error", lambda: any("truncation" in error.str() for error in self.consumer.errors))
         self.assertEqual(self.consumer.values(), KEPT + LOST)
+
+    def test_a_commit_of_lost_offsets_does_not_make_the_next_member_skip(self):
+        self.deploy()
+        self.produce(KEPT)
+        config = {**self.client, "group.id": "g", "auto.offset.reset": "earliest", "enable.auto.commit": False}
+        with contextlib.closing(Consumer(config)) as member:
+            member.subscribe(["t"])
+            member.consume(len(KEPT), TIMEOUT)
+            restore = self.postgres.dump()
+            self.produce(LOST)
+            last = member.consume(len(LOST), TIMEOUT)[-1]
+            self.without_gateways(restore)
+            self.produce(NEW)
+            wait_for("the coordinator", lambda: self.commits(member, last))
+        with contextlib.closing(Consumer(config)) as member:
+            member.subscribe(["t"])
+            self.assertEqual([message.value().decode() for message in member.consume(len(NEW), TIMEOUT)], NEW)
+
+    def commits(self, member, message):
+        with contextlib.suppress(KafkaException):
+            return member.commit(message, asynchronous=False)[0].error is None
 
     def test_an_open_sql_transaction_does_not_block_the_recovery(self):
         self.deploy(partitions=2)

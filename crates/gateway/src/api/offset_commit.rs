@@ -13,7 +13,7 @@ use kafka_protocol::messages::{
     offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic},
     offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic},
 };
-use store::{Committed, NewOffset, Offset};
+use store::{Committed, NewOffset, Offset, PartitionKey};
 use wire::ErrorCode;
 
 use super::{group_fields::optional, topic_ref::topic_ref};
@@ -27,6 +27,8 @@ use crate::{
 const RETENTION: i16 = 4;
 /// A longer retention is as good as none, and more than Postgres can reckon with.
 const A_CENTURY_MS: u64 = 3_155_760_000_000;
+/// First version whose clients all track leader epochs. Some older ones commit a constant.
+const TRACKS_EPOCHS: i16 = 9;
 /// First version whose topics have ids instead of names.
 const BY_ID: i16 = 10;
 
@@ -57,6 +59,9 @@ pub(super) async fn handle(
             }
         }
     }
+    if version >= TRACKS_EPOCHS && commit.generation >= 0 {
+        rewind_truncated(ctx, &request.group_id, &mut offsets).await?;
+    }
     let committed = ctx.shared.coordinator.commit(version, &request.group_id, &commit, &offsets).await?;
     let told = |partition: &OffsetCommitRequestPartition, key| match refusal(partition, max_metadata) {
         Some(code) => code,
@@ -71,6 +76,30 @@ pub(super) async fn handle(
         })
     });
     Ok(OffsetCommitResponse::default().with_topics(results.collect()))
+}
+
+/// Lowers each offset to the end of its leader epoch (storage.md D20). Kafka leaves that to the next consumer, but librdkafka
+/// does not validate a committed offset and would skip the records that reuse the lost offsets.
+async fn rewind_truncated(
+    ctx: &RequestContext,
+    group: &str,
+    offsets: &mut BTreeMap<PartitionKey, NewOffset>,
+) -> Result<(), ApiError> {
+    let epochs: Vec<_> = offsets.iter().filter_map(|(key, new)| Some((*key, new.leader_epoch?))).collect();
+    for ((partition, _), end) in ctx.shared.store.recovery.epoch_ends(epochs).await? {
+        if let Some(new) = offsets.get_mut(&partition).filter(|new| new.offset > end) {
+            let (requested, stored) = (new.offset.get(), end.get());
+            tracing::warn!(
+                group,
+                ?partition,
+                requested,
+                stored,
+                "lowered a committed offset to the end of its leader epoch"
+            );
+            new.offset = end;
+        }
+    }
+    Ok(())
 }
 
 pub(super) fn error_response(_version: i16, request: &OffsetCommitRequest, code: ErrorCode) -> OffsetCommitResponse {
