@@ -375,7 +375,7 @@ impl Transactions {
     /// Records a committed change, for comparison after a recovery.
     pub(super) fn acknowledge(&self, locked: &Locked, at_us: i64) -> Result<(), StoreError> {
         self.recovery.acknowledge(locked.recovery_epoch, |acknowledged| {
-            acknowledged.transaction_change(locked.stored.producer.id, at_us)
+            acknowledged.transaction_change(locked.stored.producer.id, at_us);
         })
     }
 }

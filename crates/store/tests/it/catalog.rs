@@ -242,6 +242,8 @@ async fn many_topics_in_use_are_asked_for_together() {
             store.catalog.topic(&format!("topic-{number}")).await.unwrap().unwrap();
         }
     };
+    // Twice: an entry that expired while the topics were created is reloaded as unused.
+    ask_for_each().await;
     ask_for_each().await;
     tokio::time::sleep(time_to_live).await;
     // The topics become other ones, so that what is seen tells when it was asked for.

@@ -155,7 +155,12 @@ async fn who_needs_a_connection_gets_one_that_others_keep_for_nothing() {
     let mut log = Log::without_writers(&database, 1).await;
     let mut sql = database.connection().await;
     let role = crate::texts(&mut sql, "SELECT current_database() || '_few'").await.remove(0);
-    let grants = ["USAGE ON SCHEMA", "ALL ON ALL TABLES IN SCHEMA", "ALL ON ALL SEQUENCES IN SCHEMA"];
+    let grants = [
+        "USAGE ON SCHEMA",
+        "ALL ON ALL TABLES IN SCHEMA",
+        "ALL ON ALL SEQUENCES IN SCHEMA",
+        "ALL ON ALL FUNCTIONS IN SCHEMA",
+    ];
     run(&mut sql, &format!("CREATE ROLE {role} LOGIN PASSWORD 'secret' CONNECTION LIMIT {GIVEN}")).await;
     for grant in grants {
         run(&mut sql, &format!("GRANT {grant} queue TO {role}")).await;

@@ -67,7 +67,8 @@ async fn a_read_opens_only_the_time_partition_of_its_rows() {
         &format!(
             "CREATE ROLE {role} LOGIN PASSWORD 'secret'; GRANT USAGE ON SCHEMA queue TO {role}; \
              GRANT SELECT ON queue.metadata_queue_message, queue.metadata_queue_kafka_partition, \
-               queue.metadata_queue_kafka_transaction_partition TO {role}"
+               queue.metadata_queue_kafka_transaction_partition TO {role}; \
+             GRANT EXECUTE ON FUNCTION queue.metadata_queue_kafka_recovery_epoch, queue.metadata_queue_kafka_recover TO {role}"
         ),
     )
     .await;
