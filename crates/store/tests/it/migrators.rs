@@ -149,6 +149,9 @@ async fn a_migrator_that_died_leaves_no_lock() {
         let store = store_that_migrates_within(&database, Duration::from_secs(20));
         async move { store.schema.migrate().await }
     });
+    while number(&mut sql, ADVISORY_LOCKS).await == 0 && !waiting.is_finished() {
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
     tokio::time::sleep(Duration::from_millis(700)).await;
     let kill = ADVISORY_LOCKS.replace("count(*)", "count(pg_terminate_backend(l.pid))");
     assert_eq!(number(&mut sql, &kill).await, 1, "the migrator holds its lock");

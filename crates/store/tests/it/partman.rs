@@ -65,7 +65,7 @@ async fn where_pg_partman_is_registered_an_idle_table_gets_partitions_with_its_n
              GRANT EXECUTE ON FUNCTION queue.metadata_queue_kafka_add_time_partition TO {role}"
         );
         run(&mut sql, &grants).await;
-        let restricted = Store::connect(StoreConfig::new(&database.url_as(&role))).unwrap();
+        let restricted = Store::connect(StoreConfig::new(database.url_as(&role))).unwrap();
         for store in [database.store(), &restricted] {
             drop_current_and_future_partitions(&mut sql).await;
             store.schema.ensure_time_partitions().await.unwrap();
