@@ -34,7 +34,7 @@ $$;
 
 -- step: save the log end offsets before the first insert (brief SHARE ROW EXCLUSIVE on message)
 -- pgQueue clients may write long before a gateway runs. The trigger only inserts a row, so a long application transaction
--- blocks neither other writers nor the recovery.
+-- blocks neither other writers nor the recovery. Gateways check the marker in their own statements and skip the trigger.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_save_ends()
 RETURNS trigger
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
@@ -66,7 +66,8 @@ $$;
 REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_save_ends FROM PUBLIC;
 
 CREATE OR REPLACE TRIGGER __PREFIX___kafka_save_ends BEFORE INSERT ON __SCHEMA__.__PREFIX___message
-    FOR EACH STATEMENT EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_save_ends();
+    FOR EACH STATEMENT WHEN (current_setting('pgqueue.is_gateway', true) IS DISTINCT FROM 'on')
+    EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_save_ends();
 
 -- step: reading the epoch history
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_epoch_start_offset(topic_id bigint, partition_id int, leader_epoch int)

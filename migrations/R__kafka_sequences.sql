@@ -61,6 +61,7 @@ REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_check_sequences FROM PUBL
 -- step: advance a restarted sequence before an insert uses it
 -- Reading the highest id for every statement would be too slow, so only a sequence near its start value is checked. In a
 -- SERIALIZABLE transaction that read could cause a serialization failure, so it is skipped there.
+-- Frequently written tables use a row trigger, whose WHEN clause can test the id.
 -- Arguments: the trigger's table, then the table that owns the sequence if that is another one.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence()
 RETURNS trigger
@@ -68,18 +69,26 @@ LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    id_table   CONSTANT text := TG_ARGV[TG_NARGS - 1];
-    near_start CONSTANT int := 100;
+    id_table    CONSTANT text := TG_ARGV[TG_NARGS - 1];
+    id_sequence CONSTANT regclass := to_regclass('__SCHEMA__.__PREFIX___' || id_table || '_id_seq');
+    is_taken    boolean;
 BEGIN
     IF TG_RELID IS DISTINCT FROM to_regclass('__SCHEMA__.__PREFIX___' || TG_ARGV[0]) THEN
         RAISE EXCEPTION 'this trigger function cannot be used on table %', TG_RELID::regclass
             USING ERRCODE = 'insufficient_privilege';
     END IF;
-    IF coalesce(pg_sequence_last_value(to_regclass('__SCHEMA__.__PREFIX___' || id_table || '_id_seq')), 0) <= near_start
-       AND current_setting('transaction_isolation') <> 'serializable' THEN
+    IF current_setting('transaction_isolation') = 'serializable' THEN
+        RETURN NEW;
+    ELSIF TG_LEVEL = 'ROW' THEN
+        EXECUTE format('SELECT EXISTS (SELECT FROM %s WHERE id = $1)', TG_RELID::regclass) INTO is_taken USING NEW.id;
+        PERFORM __SCHEMA__.__PREFIX___kafka_check_sequences(true, id_table);
+        IF is_taken THEN
+            NEW.id := nextval(id_sequence);
+        END IF;
+    ELSIF coalesce(pg_sequence_last_value(id_sequence), 0) <= 100 THEN
         PERFORM __SCHEMA__.__PREFIX___kafka_check_sequences(true, id_table);
     END IF;
-    RETURN NULL;
+    RETURN NEW;
 END
 $$;
 
@@ -94,20 +103,24 @@ CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __S
     FOR EACH STATEMENT EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('topic');
 
 -- step: the trigger on message (brief SHARE ROW EXCLUSIVE)
+-- A gateway's role may read the sequence, which saves the function call on the append path.
 CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___message
-    FOR EACH STATEMENT EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('message');
+    FOR EACH STATEMENT
+    WHEN (CASE WHEN current_setting('pgqueue.is_gateway', true) = 'on' AND current_user = session_user
+               THEN coalesce(pg_sequence_last_value('__SCHEMA__.__PREFIX___message_id_seq'), 0) <= 100 ELSE true END)
+    EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('message');
 
 -- step: the trigger on consumer_offset (brief SHARE ROW EXCLUSIVE)
 CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___consumer_offset
-    FOR EACH STATEMENT EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('consumer_offset');
+    FOR EACH ROW WHEN (NEW.id <= 100) EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('consumer_offset');
 
 -- step: the trigger on message_group_lease (brief SHARE ROW EXCLUSIVE)
 CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___message_group_lease
-    FOR EACH STATEMENT EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('message_group_lease');
+    FOR EACH ROW WHEN (NEW.id <= 100) EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('message_group_lease');
 
 -- step: the trigger on consumer_registration (brief SHARE ROW EXCLUSIVE)
 CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___consumer_registration
-    FOR EACH STATEMENT EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('consumer_registration');
+    FOR EACH ROW WHEN (NEW.id <= 100) EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('consumer_registration');
 
 -- step: the trigger on kafka_outbox_commit, whose commit order is a message id (brief SHARE ROW EXCLUSIVE)
 CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___kafka_outbox_commit

@@ -36,6 +36,9 @@ const DURABLE_COMMIT: &str = "set_config('synchronous_commit', CASE \
      WHEN current_setting('synchronous_commit') NOT IN ('off', 'local') THEN current_setting('synchronous_commit') \
      WHEN set_config('synchronous_commit', NULL, true) = 'remote_apply' THEN 'remote_apply' ELSE 'on' END, true)";
 
+/// Skips the triggers that exist for other writers (storage.md D20). Local, so that no other client of a pooler inherits it.
+const IS_GATEWAY: &str = "set_config('pgqueue.is_gateway', 'on', true)";
+
 /// Names and values.
 pub(crate) struct Settings(Vec<(&'static str, String)>);
 
@@ -65,8 +68,8 @@ impl Settings {
     /// because each transaction may run in a different session.
     pub(super) fn transaction_sql(&self, behind_pooler: bool) -> String {
         match behind_pooler {
-            true => format!("SELECT WHERE num_nulls({}, {DURABLE_COMMIT}) < 0", self.assignments(true)),
-            false => format!("SELECT WHERE {DURABLE_COMMIT} IS NULL"),
+            true => format!("SELECT WHERE num_nulls({}, {DURABLE_COMMIT}, {IS_GATEWAY}) < 0", self.assignments(true)),
+            false => format!("SELECT WHERE {DURABLE_COMMIT} IS NULL OR {IS_GATEWAY} IS NULL"),
         }
     }
 
