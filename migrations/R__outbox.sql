@@ -183,19 +183,23 @@ REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___send(text, text, bytea, jsonb, 
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___send_text(
     topic text, key text, value text, headers jsonb DEFAULT NULL, "partition" int DEFAULT NULL)
 RETURNS void
-LANGUAGE sql VOLATILE
+LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT __SCHEMA__.__PREFIX___send($1, $2, convert_to($3, 'UTF8'), $4, $5)
+BEGIN
+    PERFORM __SCHEMA__.__PREFIX___send($1, $2, convert_to($3, 'UTF8'), $4, $5);
+END
 $$;
 
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___send_json(
     topic text, key text, value jsonb, headers jsonb DEFAULT NULL, "partition" int DEFAULT NULL)
 RETURNS void
-LANGUAGE sql VOLATILE
+LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT __SCHEMA__.__PREFIX___send($1, $2, convert_to($3::text, 'UTF8'), $4, $5)
+BEGIN
+    PERFORM __SCHEMA__.__PREFIX___send($1, $2, convert_to($3::text, 'UTF8'), $4, $5);
+END
 $$;
 
 -- Default privileges may withhold this.
