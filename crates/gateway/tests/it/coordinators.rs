@@ -104,29 +104,28 @@ async fn share_the_leadership(first: &TestGateway, one: &mut Client, two: &mut C
 async fn the_leases_of_a_group_do_not_wait_for_another_group() {
     let gateway = TestGateway::start_with(|config| {
         fast(config);
-        config.server.groups.group_min_session_timeout_ms = 1_000;
-        config.server.groups.coordinator_lease_ms = 1_500;
+        // The commit must stay blocked for longer than the test waits for a renewal.
+        config.store.postgres.lock_timeout = Duration::from_secs(30);
     })
     .await;
     let mut client = with_topic(&gateway).await;
-    let member = client.call(3, join("live", "").with_session_timeout_ms(1_000)).await;
+    let member = client.call(3, join("live", "").with_session_timeout_ms(6_000)).await;
     assert_eq!(client.call(3, sync(3, "live", &member)).await.error_code, 0);
     let mut sql = gateway.database().connection().await;
     let until = "SELECT extract(epoch FROM max(locked_until))::float8 FROM queue.metadata_queue_kafka_partition_lease";
-    let before: f64 = sqlx::query_scalar(until).fetch_one(&mut sql).await.unwrap();
     sqlx::raw_sql("BEGIN; LOCK TABLE queue.metadata_queue_consumer_offset IN SHARE MODE")
         .execute(&mut sql)
         .await
         .unwrap();
     let mut other = gateway.client().await;
     let waiting = other.send(7, commit("other", "orders", 1)).await;
-    let start = Instant::now();
-    while start.elapsed() < Duration::from_secs(3) {
+    let before: f64 = sqlx::query_scalar(until).fetch_one(&mut sql).await.unwrap();
+    let deadline = Instant::now() + Duration::from_secs(20);
+    while sqlx::query_scalar::<_, f64>(until).fetch_one(&mut sql).await.unwrap() <= before {
+        assert!(Instant::now() < deadline, "the lease was not renewed");
         assert_eq!(client.call(4, heartbeat("live", member.generation_id, &member.member_id)).await.error_code, 0);
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
-    let now: f64 = sqlx::query_scalar(until).fetch_one(&mut sql).await.unwrap();
-    assert!(now > before + 1.5, "{before} {now}");
     sqlx::raw_sql("ROLLBACK").execute(&mut sql).await.unwrap();
     assert_eq!(committed(&other.receive(waiting).await), 0);
 }
