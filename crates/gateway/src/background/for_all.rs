@@ -11,6 +11,7 @@ use futures::future::BoxFuture;
 use store::{Abandoned, StoreError};
 use tracing::{debug, info, warn};
 
+use super::ready::advance_sequences;
 use crate::{
     config::Switch,
     context::Shared,
@@ -19,7 +20,7 @@ use crate::{
 
 const SLOT: i32 = 0;
 
-pub(super) const FOR_ALL: [Periodic<Shared>; 8] = [
+pub(super) const FOR_ALL: [Periodic<Shared>; 9] = [
     Periodic {
         name: "look after the time partitions",
         // A look costs little, and without a time partition for now nothing can be written.
@@ -80,6 +81,13 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 8] = [
         turn: slot_is_owned,
         wake: never,
         run: |shared| Box::pin(log_retention_warnings(shared)),
+    },
+    Periodic {
+        name: "advance identity sequences",
+        period: |_| Duration::from_secs(30),
+        turn: slot_is_owned,
+        wake: never,
+        run: |shared| Box::pin(async move { advance_sequences(&shared).await.map(|()| Next::InTime) }),
     },
 ];
 

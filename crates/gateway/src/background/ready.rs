@@ -81,13 +81,12 @@ pub(super) async fn look_at_schema(shared: Arc<Shared>) -> Result<Next, StoreErr
         tell(&shared, looked.as_ref().err());
         if looked.is_ok() {
             shared.store.log.look_at_triggers().await?;
-            advance_sequences(&shared).await?;
         }
     }
     Ok(Next::InTime)
 }
 
-async fn advance_sequences(shared: &Shared) -> Result<(), StoreError> {
+pub(super) async fn advance_sequences(shared: &Shared) -> Result<(), StoreError> {
     for sequence in shared.store.recovery.advance_sequences().await? {
         warn!(sequence, "advanced a sequence that was behind the ids in its table");
     }
