@@ -1,6 +1,6 @@
 //! `check`: is the database usable, and if not, what is missing.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, fmt::Display};
 
 use gateway::{
     check_certificates,
@@ -26,11 +26,11 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
         format!("tables      {}.{}_*", postgres.schema, postgres.table_prefix),
     ];
     lines.extend(of_listeners(&server)?);
-    lines.extend(server.sasl.oauth_bearer_warning().map(|warning| format!("warning     {warning}")));
+    lines.extend(server.sasl.oauth_bearer_warning().map(warning_line));
     lines.extend(of_schema(&status));
     let warnings = store.schema.server_warnings().await;
     let warnings = warnings.unwrap_or_else(|error| vec![format!("cannot check the server's settings: {error}")]);
-    lines.extend(warnings.iter().map(|warning| format!("warning     {warning}")));
+    lines.extend(warnings.iter().map(warning_line));
     let drift = store.schema.find_drift().await.map_err(Failure::failed)?;
     lines.extend(drift.iter().map(|drift| {
         format!("{:<12}{}: run migrate", if drift.is_unsafe { "unsafe" } else { "warning" }, drift.description)
@@ -38,14 +38,15 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
     let is_usable = status.missing.is_empty() && !drift.iter().any(|drift| drift.is_unsafe);
     if is_usable {
         let grants = store.schema.missing_grants().await.map_err(Failure::failed)?;
-        lines
-            .extend(grants.iter().map(|grant| format!("warning     this role lacks a privilege for serving: {grant}")));
+        lines.extend(
+            grants.iter().map(|grant| warning_line(format!("this role lacks a privilege for serving: {grant}"))),
+        );
         // Printed now, because the queries below can fail without these privileges.
         output::print(&std::mem::take(&mut lines))?;
         let differences = declared_topics::differences(&declared, &store.catalog).await.map_err(Failure::failed)?;
         lines.extend(differences.iter().map(|difference| format!("declared    {difference}")));
         let warnings = store.retention.warnings().await.map_err(Failure::failed)?;
-        lines.extend(warnings.iter().map(|warning| format!("warning     {warning}")));
+        lines.extend(warnings.iter().map(warning_line));
         let lag = store.groups.lag(None).await.map_err(Failure::failed)?;
         let skipping: BTreeSet<_> =
             lag.iter().filter(|lag| lag.skips_batches).map(|lag| (&lag.topic, &lag.group)).collect();
@@ -57,6 +58,10 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
     store.close().await;
     output::print(&lines)?;
     if is_usable { Ok(()) } else { Err(Failure::failed("the database is not usable yet")) }
+}
+
+fn warning_line(warning: impl Display) -> String {
+    format!("warning     {warning}")
 }
 
 async fn check_sequences(store: &Store, status: &mut SchemaStatus) -> Result<(), Failure> {

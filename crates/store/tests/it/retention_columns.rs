@@ -1,4 +1,4 @@
-//! pgQueue's age column holds the effective policy, whoever changes the topic (storage.md D17).
+//! pgQueue's age column holds the effective policy, regardless of which client changes the topic (storage.md D17).
 
 use std::{collections::BTreeMap, convert::Infallible};
 
