@@ -227,15 +227,16 @@ def drivers(bench):
 
 
 #: As the gateway's connections have it.
-GENERIC = "-c plan_cache_mode=force_generic_plan"
+GENERIC = "-c plan_cache_mode=force_generic_plan -c pgqueue.is_gateway=on"
 PAYLOAD = "decode(repeat('78', 100), 'hex')"
 
-#: The parameters of the gateway's statement for one row, by number.
+#: The parameters of the gateway's statement for one row, by number. pg_stat_statements numbers its two constants after them.
 ONE_ROW = dict(enumerate([
-    "ARRAY[{topic}]::bigint[]", "ARRAY[0]::int[]", "ARRAY[1]::bigint[]", "ARRAY[:seq]::bigint[]", "ARRAY[1]::int[]",
-    "ARRAY[:seq]::bigint[]", "ARRAY['']::text[]", f"ARRAY[{PAYLOAD}]::bytea[]", "ARRAY[0]::smallint[]", "ARRAY[NULL]::text[]",
+    "ARRAY[{topic}]::bigint[]", "ARRAY[0]::int[]", "ARRAY[1]::bigint[]", "ARRAY[:seq]::bigint[]",
+    "ARRAY[{topic}]::bigint[]", "ARRAY[0]::int[]", "ARRAY[:seq]::bigint[]", "ARRAY[5]::smallint[]",
+    "ARRAY['']::text[]", f"ARRAY[{PAYLOAD}]::bytea[]", "ARRAY[0]::smallint[]", "ARRAY[NULL]::text[]",
     "ARRAY[NULL]::bytea[]", "ARRAY[1]::smallint[]", "ARRAY[1]::bigint[]", "ARRAY[1]::bigint[]", "ARRAY[NULL]::bigint[]",
-    "ARRAY[NULL]::smallint[]", "ARRAY[NULL]::int[]", "ARRAY[NULL]::int[]"], 1))
+    "ARRAY[NULL]::smallint[]", "ARRAY[NULL]::int[]", "ARRAY[NULL]::int[]", "0", "1", "false"], 1))
 
 #: The same for one row of one partition, with plain parameters: the best that a function can do.
 FUNCTION = f"""
@@ -259,7 +260,7 @@ def statements(bench):
     with gateway_on_new_database(bench, "experiment") as gateway:
         # The first append to a partition is not known well enough for the statement.
         produced(bench, gateway, 100, ONE_BY_ONE)
-        ours = bench.postgres.sql("postgres", "SELECT query FROM pg_stat_statements WHERE query LIKE 'WITH part AS %'")[0][0]
+        ours = bench.postgres.sql("postgres", "SELECT query FROM pg_stat_statements WHERE query LIKE 'WITH locked AS %is_written%'")[0][0]
 
     def of(script):
         with gateway_on_new_database(bench, "experiment") as gateway:

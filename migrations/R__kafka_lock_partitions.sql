@@ -30,15 +30,12 @@ LANGUAGE sql VOLATILE AS $$
 $$;
 
 -- step: whether inserting a message locks its topic row
--- True with the foreign key of the datahub profile.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_has_topic_key()
+-- True with the foreign key of the datahub profile. IMMUTABLE makes PostgreSQL evaluate it once for a cached plan instead of in
+-- every append. Pass the table as a constant: altering the table then invalidates that plan.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_has_topic_key(message_table regclass)
 RETURNS boolean
-LANGUAGE plpgsql STABLE AS $$
-BEGIN
-    RETURN EXISTS (SELECT FROM pg_catalog.pg_constraint
-                    WHERE conrelid = '__SCHEMA__.__PREFIX___message'::regclass
-                      AND confrelid = '__SCHEMA__.__PREFIX___topic'::regclass);
-END
+LANGUAGE sql IMMUTABLE AS $$
+    SELECT EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE conrelid = $1 AND confrelid = '__SCHEMA__.__PREFIX___topic'::regclass)
 $$;
 
 -- step: rows needed to end a producer's transaction
@@ -50,7 +47,7 @@ BEGIN
     PERFORM __SCHEMA__.__PREFIX___kafka_limit_lock_wait();
     PERFORM FROM __SCHEMA__.__PREFIX___kafka_transaction_partition p WHERE p.producer_id = producer FOR UPDATE;
     PERFORM FROM __SCHEMA__.__PREFIX___kafka_transaction_offset o WHERE o.producer_id = producer FOR UPDATE;
-    IF commits AND __SCHEMA__.__PREFIX___kafka_has_topic_key() THEN
+    IF commits AND __SCHEMA__.__PREFIX___kafka_has_topic_key('__SCHEMA__.__PREFIX___message') THEN
         PERFORM FROM __SCHEMA__.__PREFIX___topic t
           WHERE t.id IN (SELECT p.topic_id FROM __SCHEMA__.__PREFIX___kafka_transaction_partition p WHERE p.producer_id = producer)
             FOR KEY SHARE;
@@ -71,7 +68,7 @@ RETURNS TABLE (topic_id bigint, partition_id int, partition_count int, next_seq 
 LANGUAGE plpgsql VOLATILE AS $$
 #variable_conflict use_column
 DECLARE
-    has_topic_key CONSTANT boolean := __SCHEMA__.__PREFIX___kafka_has_topic_key();
+    has_topic_key CONSTANT boolean := __SCHEMA__.__PREFIX___kafka_has_topic_key('__SCHEMA__.__PREFIX___message');
     locked_topic bigint;
 BEGIN
     IF current_setting('transaction_isolation') <> 'read committed' THEN

@@ -1,5 +1,13 @@
 -- Starts a new leader epoch whenever the database may have lost its latest transactions (storage.md D20).
 
+-- step: the OID of the current database
+-- Constant for a session. IMMUTABLE makes PostgreSQL evaluate it once for a cached plan instead of in every append.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_database_oid()
+RETURNS oid
+LANGUAGE sql IMMUTABLE AS $$
+    SELECT oid FROM pg_catalog.pg_database WHERE datname = pg_catalog.current_database()
+$$;
+
 -- step: detection
 -- Returns the leader epoch of the last recovery, or NULL if a recovery is due. A restart or a cold snapshot changes the start
 -- time, a copied database has another OID, a restored row has another xmin, and logical replication overwrites recovery_id.
@@ -13,7 +21,7 @@ BEGIN
              WHERE c.recovery_id = (
                    SELECT m.recovery_id FROM __SCHEMA__.__PREFIX___kafka_server_marker m
                     WHERE m.server_started_at = pg_postmaster_start_time() AND m.xmin = m.written_by
-                      AND m.database_oid = (SELECT oid FROM pg_database WHERE datname = current_database())));
+                      AND m.database_oid = __SCHEMA__.__PREFIX___kafka_database_oid()));
 END
 $$;
 
@@ -181,7 +189,7 @@ BEGIN
     END IF;
     DELETE FROM __SCHEMA__.__PREFIX___kafka_server_marker WHERE only_row;
     INSERT INTO __SCHEMA__.__PREFIX___kafka_server_marker (recovery_id, server_started_at, database_oid, written_by)
-    SELECT new_id, pg_postmaster_start_time(), oid, pg_current_xact_id()::xid FROM pg_database WHERE datname = current_database();
+    VALUES (new_id, pg_postmaster_start_time(), __SCHEMA__.__PREFIX___kafka_database_oid(), pg_current_xact_id()::xid);
     UPDATE __SCHEMA__.__PREFIX___kafka_cluster SET recovery_id = new_id WHERE only_row RETURNING recovery_epoch INTO current_epoch;
     RETURN current_epoch;
 END

@@ -10,11 +10,16 @@ const LOG_ENDS: &str = "SELECT k.topic_id, k.partition_id, e.log_start_seq, e.ne
     FROM unnest($1::bigint[], $2::int[]) AS k(topic_id, partition_id) \
     CROSS JOIN LATERAL {kafka_log_end}(k.topic_id, k.partition_id) e";
 
+/// Fragment: the locked partition `l` exists, and the database is in the recovery epoch that the gateway expects.
+const IS_WRITABLE: &str =
+    "l.partition_id < l.partition_count AND coalesce((SELECT {kafka_recovery_epoch}()) = {recovery_epoch}, false)";
+
 statements! {
     /// Of appends and ends, and what reads need beside [`ReadStatements`](super::read::ReadStatements).
     pub(super) struct LogStatements where enqueued_ms = ENQUEUED_MS, first_seq = FIRST_SEQ,
         has_records = HAS_RECORDS, row_columns = ROW_COLUMNS, row_arrays = ROW_ARRAYS.as_str(),
-        only_row_arrays = ONLY_ROW_ARRAYS.as_str(), log_ends = LOG_ENDS, recovery_epoch = AFTER_INSERT_ARRAYS.as_str();
+        only_row_arrays = ONLY_ROW_ARRAYS.as_str(), log_ends = LOG_ENDS, recovery_epoch = AFTER_INSERT_ARRAYS.as_str(),
+        is_writable = IS_WRITABLE, insert_result = include_str!("append/insert_result.sql");
 
     /// ($1 lock key): waits for a moment until it is free, and holds it then.
     wait_for_lock: "SELECT {kafka_wait_for_lock}($1)";
@@ -32,6 +37,9 @@ statements! {
     /// topic_id, partition_id, log_start_seq, is_written, has_transaction, for each partition whose lock is now held.
     /// Locks as `lock_partitions`.
     insert_rows: include_str!("append/insert_rows.sql");
+
+    /// `insert_rows` for exactly one partition, which needs no joins.
+    insert_partition_rows: include_str!("append/insert_partition_rows.sql");
 
     /// Writes to the WAL, so that its commit waits until a synchronous standby has all that was committed before.
     wait_for_standby: "SELECT FROM {kafka_cluster} FOR KEY SHARE";

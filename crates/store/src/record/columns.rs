@@ -103,8 +103,9 @@ pub(crate) static AFTER_ROW_ARRAYS: LazyLock<String> = LazyLock::new(|| format!(
 
 /// `first`: the number of the first parameter that [`RowArrays::bind`] binds.
 fn row_arrays(first: usize) -> String {
-    let parameters = ARRAYS.iter().zip(first..).map(|(array, number)| format!("${number}::{array}"));
-    format!("unnest({}) AS r({ROW_COLUMNS})", parameters.collect::<Vec<_>>().join(", "))
+    // In a select list, unnest streams its values. In FROM, it first copies each array into a tuple store.
+    let parameters = ARRAYS.iter().zip(first..).map(|(array, number)| format!("unnest(${number}::{array})"));
+    format!("(SELECT {}) AS r({ROW_COLUMNS})", parameters.collect::<Vec<_>>().join(", "))
 }
 
 macro_rules! record_columns {

@@ -191,3 +191,21 @@ async fn a_pool_whose_connections_all_wait_keeps_nobody_from_the_others() {
     }
     drop(askers);
 }
+
+/// The lock function caches the existence of the foreign key in its plan.
+#[tokio::test]
+async fn an_open_session_notices_a_foreign_key_that_is_added_or_dropped() {
+    let database = TestDatabase::new().await;
+    let topic = Log::without_writers(&database, 1).await.key(0).topic_id;
+    let (mut writer, mut admin) = (database.connection().await, database.connection().await);
+    let lock =
+        format!("SELECT count(*) FROM queue.metadata_queue_kafka_lock_partitions('{{{topic}}}', '{{0}}', '{{1}}')");
+    assert_eq!(number(&mut writer, &lock).await, 1);
+    let add = "ADD CONSTRAINT topic_key FOREIGN KEY (topic_id) REFERENCES queue.metadata_queue_topic";
+    for (change, writable) in [(add, 0), ("DROP CONSTRAINT topic_key", 1)] {
+        run(&mut admin, &format!("ALTER TABLE queue.metadata_queue_message {change}")).await;
+        run(&mut admin, "BEGIN; SELECT FROM queue.metadata_queue_topic FOR UPDATE").await;
+        assert_eq!(number(&mut writer, &lock).await, writable, "{change}");
+        run(&mut admin, "ROLLBACK").await;
+    }
+}

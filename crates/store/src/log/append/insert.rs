@@ -71,10 +71,9 @@ async fn write(
     expected: &[Seq],
     arrays: RowArrays,
 ) -> Result<HashMap<PartitionKey, Option<AppendedAt>>, StoreError> {
-    let locks = log
-        .state
-        .statements
-        .insert_rows()
+    let statements = &log.state.statements;
+    let statement = if work.len() == 1 { statements.insert_partition_rows() } else { statements.insert_rows() };
+    let locks = statement
         .bind_partitions(work.iter().map(|item| item.partition))
         .bind(work.iter().map(|item| item.partition.lock_key()).collect::<Vec<i64>>())
         .bind(expected.iter().map(|seq| seq.get()).collect::<Vec<i64>>());
