@@ -106,6 +106,11 @@ BEGIN
         coalesce(__SCHEMA__.__PREFIX___kafka_topic_defaults()->>'retention.ms', '604800000')), 0);
     IF TG_WHEN = 'AFTER' THEN
         old_age := current_setting('pgqueue.default_age_seconds');
+        -- A topic's own limit that equals the new default would look inherited at the next change, so store it explicitly.
+        UPDATE __SCHEMA__.__PREFIX___topic t
+           SET kafka_config = t.kafka_config || jsonb_build_object('retention.ms', coalesce(nullif(new_age, 0) * 1000::bigint, -1)::text)
+         WHERE old_age <> new_age AND t.kafka_config->>'retention.ms' IS NULL
+           AND coalesce(nullif(t.retention_max_age_seconds, 0), t.kafka_suspended_age_seconds, 0) = new_age;
         UPDATE __SCHEMA__.__PREFIX___topic t SET retention_max_age_seconds = new_age
          WHERE old_age <> new_age AND t.kafka_config->>'retention.ms' IS NULL
            AND coalesce(nullif(t.retention_max_age_seconds, 0), t.kafka_suspended_age_seconds, 0) = old_age;

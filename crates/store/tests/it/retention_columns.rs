@@ -134,3 +134,16 @@ async fn warnings_report_an_overwritten_retention_and_a_foreign_retention_functi
         .await;
     assert!(warnings().await.contains("records of open transactions"));
 }
+
+#[tokio::test]
+async fn a_topic_keeps_its_own_limit_when_the_default_equals_it_for_a_while() {
+    for (seconds, ms) in [(0, -1), (2_592_000, 2_592_000_000_i64)] {
+        let database = TestDatabase::new().await;
+        run(&mut database.connection().await, &upsert(seconds)).await;
+        for defaults in [configs(&[("retention.ms", &ms.to_string())]), configs(&[])] {
+            let change = |_: &_| Ok::<_, Infallible>(defaults.clone());
+            database.store().catalog.alter_configs(ConfigResource::BrokerDefault, change).await.unwrap().unwrap();
+        }
+        assert_eq!(state(&database).await, (i64::from(seconds), Some(ms)));
+    }
+}
