@@ -394,6 +394,7 @@ DECLARE
     part   record;
     gone   record;
     these  record;
+    leaf   record;
 BEGIN
     deleted := 0;
     IF "position" IS NULL THEN
@@ -412,9 +413,9 @@ BEGIN
                      WHERE r.lower_at >= coalesce("position", '-infinity') LOOP
             EXECUTE format('
                 SELECT array_agg(m.ctid) AS ctids, array_agg(m.id) AS ids, array_agg(m.topic_id) AS topics,
-                       array_agg(m.partition_id) AS partitions, array_agg(m.enqueue_seq) AS seqs
+                       array_agg(m.partition_id) AS partitions, array_agg(m.enqueue_seq) AS seqs, array_agg(m.relation) AS relations
                   FROM (SELECT m.* FROM __SCHEMA__.__PREFIX___kafka_partition k
-                         CROSS JOIN LATERAL (SELECT m.ctid, m.id, m.topic_id, m.partition_id, m.enqueue_seq
+                         CROSS JOIN LATERAL (SELECT m.tableoid AS relation, m.ctid, m.id, m.topic_id, m.partition_id, m.enqueue_seq
                                                FROM __SCHEMA__.__PREFIX___message m
                                               WHERE m.topic_id = k.topic_id AND m.partition_id = k.partition_id
                                                 AND m.enqueue_seq > k.deleted_seq AND m.enqueue_seq < k.delete_before_seq
@@ -422,16 +423,22 @@ BEGIN
                                               ORDER BY m.enqueue_seq LIMIT $1) m
                          WHERE k.delete_before_seq IS NOT NULL LIMIT $1) m', part.rows) INTO gone USING most - deleted;
             -- All at once, or topic by topic if a trigger or a foreign key of the database's owner keeps some.
-            FOR these IN SELECT NULL::bigint AS topic, gone.ids, gone.ctids WHERE gone.ids IS NOT NULL
-                          UNION ALL (SELECT g.topic, array_agg(g.id), array_agg(g.ctid)
-                                       FROM unnest(gone.topics, gone.ids, gone.ctids) AS g(topic, id, ctid) GROUP BY g.topic) LOOP
+            FOR these IN SELECT NULL::bigint AS topic, gone.ids, gone.ctids, gone.relations WHERE gone.ids IS NOT NULL
+                          UNION ALL (SELECT g.topic, array_agg(g.id), array_agg(g.ctid), array_agg(g.relation)
+                                       FROM unnest(gone.topics, gone.ids, gone.ctids, gone.relations) AS g(topic, id, ctid, relation)
+                                      GROUP BY g.topic) LOOP
                 BEGIN
                     -- Leases before messages, as pgQueue's acknowledgement locks them.
                     EXECUTE format('DELETE FROM __SCHEMA__.__PREFIX___message_group_lease m
                                      WHERE m.message_id = ANY ($1) AND %s',
                                    replace(part.rows, 'enqueued_at', 'message_enqueued_at')) USING these.ids;
-                    EXECUTE format('DELETE FROM __SCHEMA__.__PREFIX___message m WHERE m.ctid = ANY ($1) AND %s', part.rows)
-                      USING these.ctids;
+                    -- A ctid is unique only within one table, and a time partition may have subpartitions.
+                    FOR leaf IN SELECT g.relation, array_agg(g.ctid) AS ctids
+                                  FROM unnest(these.relations, these.ctids) AS g(relation, ctid) GROUP BY g.relation LOOP
+                        EXECUTE format('DELETE FROM __SCHEMA__.__PREFIX___message m
+                                         WHERE m.ctid = ANY ($1) AND m.tableoid = $2 AND %s', part.rows)
+                          USING leaf.ctids, leaf.relation;
+                    END LOOP;
                     EXIT WHEN these.topic IS NULL;
                 EXCEPTION WHEN raise_exception OR integrity_constraint_violation THEN
                     IF these.topic IS NOT NULL THEN
@@ -564,6 +571,12 @@ AS $$
 DECLARE
     old record;
 BEGIN
+    -- The check below needs a snapshot that is taken after the lock.
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        RAISE WARNING 'time partition % can be dropped only under READ COMMITTED', time_partition
+            USING HINT = 'Start the job with SET TRANSACTION ISOLATION LEVEL READ COMMITTED.';
+        RETURN NULL;
+    END IF;
     SELECT p.*, c.relname, soon.later_at INTO old
       FROM __SCHEMA__.__PREFIX___kafka_time_partitions() p
       JOIN pg_class c ON c.oid = p.relation

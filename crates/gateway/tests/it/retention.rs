@@ -99,7 +99,8 @@ async fn with_maintenance_off_pg_cron_does_it() {
     let schedule = "CREATE TABLE queue.long_ago PARTITION OF queue.metadata_queue_message \
           FOR VALUES FROM ('2020-01-01') TO ('2020-01-02'); \
         CREATE EXTENSION pg_cron; \
-        SELECT cron.schedule('* * * * *', 'SELECT queue.metadata_queue_apply_retention(); \
+        SELECT cron.schedule('* * * * *', 'SET TRANSACTION ISOLATION LEVEL READ COMMITTED; \
+          SELECT queue.metadata_queue_apply_retention(); \
           SELECT queue.metadata_queue_kafka_drop_time_partition(now())')";
     sqlx::raw_sql(schedule).execute(&mut sql).await.unwrap();
 

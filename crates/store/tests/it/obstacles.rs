@@ -80,3 +80,40 @@ async fn a_group_at_the_highest_number_stops_no_retention() {
     let removed = clock(&database, 1_000).await.retention.apply().await.complete().unwrap();
     assert!(removed.records.iter().any(|records| records.topic == "other"), "{removed:?}");
 }
+
+#[tokio::test]
+async fn retention_deletes_only_expired_rows_from_subpartitions() {
+    let database = TestDatabase::new().await;
+    let mut sql = database.connection().await;
+    let expires = topic(&database, "expires", 1, &[], "retention_max_age_seconds = 60").await;
+    let unlimited = topic(&database, "unlimited", 1, &[], "retention_max_age_seconds = 0").await;
+    let create = format!(
+        "CREATE TABLE queue.old PARTITION OF queue.metadata_queue_message \
+           FOR VALUES FROM (now() - interval '20 days') TO (now() - interval '5 days') PARTITION BY LIST (topic_id); \
+         CREATE TABLE queue.expires PARTITION OF queue.old FOR VALUES IN ({}); \
+         CREATE TABLE queue.unlimited PARTITION OF queue.old DEFAULT",
+        expires.id
+    );
+    run(&mut sql, &create).await;
+    for topic in [&expires, &unlimited] {
+        write(&mut sql, topic, 0, 1..=100, -10 * 86_400).await;
+    }
+    database.store().retention.apply().await.complete().unwrap();
+    assert_eq!(number(&mut sql, "SELECT count(*) FROM queue.unlimited").await, 100);
+    assert_eq!(number(&mut sql, "SELECT count(*) FROM queue.expires").await, 1, "the highest row is retained");
+}
+
+#[tokio::test]
+async fn a_job_with_an_old_snapshot_drops_no_time_partition() {
+    for isolation in ["REPEATABLE READ", "SERIALIZABLE"] {
+        let database = TestDatabase::new().await;
+        let (mut job, mut sql) = (database.connection().await, database.connection().await);
+        let unlimited = topic(&database, "unlimited", 1, &[], "retention_max_age_seconds = 0").await;
+        yesterday(&mut sql).await;
+        run(&mut job, &format!("BEGIN ISOLATION LEVEL {isolation}; SELECT 1")).await;
+        write(&mut sql, &unlimited, 0, 1..=100, -1_000).await;
+        run(&mut job, "SELECT queue.metadata_queue_kafka_drop_time_partition(now() + interval '12 hours'); COMMIT")
+            .await;
+        assert_eq!(number(&mut sql, "SELECT count(*) FROM queue.metadata_queue_message").await, 100, "{isolation}");
+    }
+}
