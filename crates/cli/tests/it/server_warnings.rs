@@ -20,11 +20,16 @@ async fn check_names_each_unsafe_setting_without_superuser_rights() {
         ALTER ROLE reader SET temp_file_limit = '1MB'; \
         CREATE UNLOGGED TABLE public.archive PARTITION OF queue.metadata_queue_message \
             FOR VALUES FROM ('2001-01-01') TO ('2001-01-02'); \
+        ALTER TABLE queue.metadata_queue_message ALTER id SET CACHE 50; \
         CREATE UNLOGGED TABLE queue.unrelated ()";
     sqlx::raw_sql(changes).execute(&mut database.connection().await).await.unwrap();
     let after = warnings(&database.url_as("reader"));
-    for expected in ["session_replication_role is replica", "temp_file_limit is 1MB", "ALTER TABLE archive SET LOGGED"]
-    {
+    for expected in [
+        "session_replication_role is replica",
+        "temp_file_limit is 1MB",
+        "ALTER TABLE archive SET LOGGED",
+        "message_id_seq CACHE 1",
+    ] {
         assert!(after.contains(expected), "{expected}: {after}");
     }
     assert!(!after.contains("unrelated"), "{after}");

@@ -22,9 +22,17 @@ SELECT format('temp_file_limit is %s: large transactions, compaction and index b
               current_setting(name))
   FROM pg_settings WHERE CASE WHEN name = 'temp_file_limit' THEN setting::bigint BETWEEN 0 AND 1024 * 1024 - 1 END
 UNION ALL
-SELECT format('synchronous_standby_names is %L but no standby is connected: every write waits; start a standby or clear the setting',
-              current_setting('synchronous_standby_names'))
- WHERE current_setting('synchronous_standby_names') <> '' AND NOT EXISTS (SELECT FROM pg_stat_replication)
+-- sync_state is NULL for a role without pg_read_all_stats.
+SELECT format('synchronous_standby_names is %L but too few of these standbys are connected: every write waits; '
+              'start a standby or change the setting', names)
+  FROM current_setting('synchronous_standby_names') names
+ WHERE names <> '' AND coalesce(substring(names FROM '([0-9]+)\s*\(')::numeric, 1)
+                       > (SELECT count(*) FROM pg_stat_replication WHERE sync_state IS DISTINCT FROM 'async')
+UNION ALL
+SELECT format('sequence %1$s has CACHE %2$s: records from SQL can arrive late or out of commit order; run ALTER SEQUENCE %1$s CACHE 1',
+              c.oid::regclass, s.seqcache)
+  FROM pg_class c JOIN relation USING (oid) JOIN pg_sequence s ON s.seqrelid = c.oid
+ WHERE s.seqcache > 1 AND c.relname ~ '_message_id_seq$'
 UNION ALL
 SELECT format('%1$s is unlogged: a crash or failover resets it; run ALTER %2$s %1$s SET LOGGED',
               c.oid::regclass, CASE c.relkind WHEN 'S' THEN 'SEQUENCE' ELSE 'TABLE' END)
