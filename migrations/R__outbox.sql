@@ -96,6 +96,14 @@ BEGIN
 END
 $$;
 
+-- step: the outbox key of a transaction
+-- Another cluster reuses the transaction ids of restored or replicated rows, so the server's start time is mixed into bits 44 to 62.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_key(transaction_id xid8)
+RETURNS xid8
+LANGUAGE sql STABLE AS $$
+    SELECT ($1::text::bigint # ((date_part('microseconds', pg_postmaster_start_time() AT TIME ZONE 'UTC')::bigint & 524287) << 44))::text::xid8
+$$;
+
 -- step: sending a record
 -- It is in the topic a moment after the COMMIT, and after a ROLLBACK nowhere. In a partition the records of transactions
 -- follow one another in the order of the commits, and those of one transaction in the order in which it has sent them.
@@ -111,7 +119,7 @@ LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    this CONSTANT xid8 := pg_current_xact_id();
+    this CONSTANT xid8 := __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id());
     found_topic record;
     of_partition int;
     partitioner text;
@@ -328,6 +336,7 @@ BEGIN
             DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox o USING __SCHEMA__.__PREFIX___kafka_outbox_commit c
              WHERE c.topic_id = part.topic_id AND c.partition_id = part.partition_id AND c."position" IS NOT NULL
                AND o.transaction_id = c.transaction_id AND o.topic_id = c.topic_id AND o.partition_id = c.partition_id;
+            RAISE WARNING 'discarded the records sent to partition % of the deleted topic with id %', part.partition_id, part.topic_id;
         ELSE
             -- After a refusal one at a time, up to the one that is refused.
             FOREACH most IN ARRAY ARRAY[max_records / waiting.count + 1, 1] LOOP
@@ -374,7 +383,7 @@ BEGIN
             TG_NAME, TG_RELID::regclass USING ERRCODE = 'insufficient_privilege';
     END IF;
     -- Rows that a restore or logical replication copies keep their order.
-    IF NEW.transaction_id <> pg_current_xact_id() THEN
+    IF NEW.transaction_id <> __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id()) THEN
         RETURN NULL;
     ELSIF NEW.topic_id <> 0 THEN
         INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id)
@@ -392,8 +401,8 @@ BEGIN
             NEW.is_prepared := current_query() ~* '\mprepare\s+transaction\M';
             IF NEW.is_prepared IS NOT TRUE THEN
                 -- The view has 32-bit ids. The full id is the one within 2^31 of this transaction's.
-                SELECT array_agg(prepared.id) INTO NEW.precedes
-                  FROM pg_prepared_xacts p, (SELECT NEW.transaction_id::text::bigint - 2147483648 AS id) lowest,
+                SELECT array_agg(__SCHEMA__.__PREFIX___kafka_outbox_key(prepared.id)) INTO NEW.precedes
+                  FROM pg_prepared_xacts p, (SELECT pg_current_xact_id()::text::bigint - 2147483648 AS id) lowest,
                        LATERAL (SELECT (lowest.id + ((p.transaction::text::bigint - lowest.id) & 4294967295))::text::xid8 AS id) prepared
                  WHERE p.database = current_database() AND pg_xact_status(prepared.id) = 'in progress';
             END IF;

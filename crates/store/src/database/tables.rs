@@ -129,6 +129,7 @@ tables! {
     kafka_forget_compaction,
     /// Function: (how many records) → partitions; appends what SQL has sent.
     kafka_empty_outbox,
+    kafka_outbox_commit,
     /// Function: (name, from, to) → nothing; makes a time partition of message.
     kafka_add_time_partition,
 }

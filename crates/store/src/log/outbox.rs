@@ -43,6 +43,16 @@ impl Log {
     /// [`StoreError`] as Postgres answers; nothing was appended. [`StoreError::Refused`]: all that is left is behind records that a
     /// constraint or a trigger of the database's owner does not take.
     pub async fn append_sent(&self) -> Result<Vec<PartitionKey>, StoreError> {
+        let waiting = self.outbox_partitions().await?;
+        if waiting.is_empty() {
+            return Ok(waiting);
+        }
+        // Restores a log end that fell because a time partition was emptied or dropped (storage.md D3).
+        let served: Vec<PartitionKey> =
+            waiting.into_iter().filter(|key| self.state.waiters.end(*key).is_some()).collect();
+        if !served.is_empty() {
+            self.ends(&served).await?;
+        }
         let mut connection = self.db.acquire_for_coordination().await?;
         let (mut appended, mut refused) = (Vec::new(), None);
         let recovery_epoch = self.recovery.epoch(&mut connection).await?;
@@ -61,5 +71,11 @@ impl Log {
             }
             _ => Ok(appended),
         }
+    }
+
+    async fn outbox_partitions(&self) -> Result<Vec<PartitionKey>, StoreError> {
+        let mut connection = self.db.acquire_for_coordination().await?;
+        let rows = self.state.statements.outbox_partitions().fetch_all(&mut *connection).await?;
+        Ok(rows.iter().map(PartitionKey::read).collect::<Result<_, _>>()?)
     }
 }

@@ -88,6 +88,9 @@ statements! {
     /// not, with the refusal.
     empty_outbox: "SELECT topic_id, partition_id, refusal FROM {kafka_empty_outbox}($1) WHERE {kafka_recovery_epoch}() = $2";
 
+    /// → topic_id, partition_id of the partitions with committed records in the outbox. Commit markers appear as topic 0.
+    outbox_partitions: "SELECT DISTINCT topic_id, partition_id FROM {kafka_outbox_commit}";
+
     /// ($1 topic ids, $2 partition ids) → topic_id, partition_id, log_start_seq, next_seq, stable_seq: that of the first record of
     /// an open transaction.
     log_ends: "{log_ends}";

@@ -233,3 +233,20 @@ async fn a_trigger_of_a_replica_may_send_and_nobody_more_than_a_topic_takes() {
     let sent = sqlx::raw_sql("SELECT queue.metadata_queue_send('log', 'key', 'far too large')").execute(&mut sql).await;
     assert!(sent.unwrap_err().to_string().contains("at most 10 bytes"));
 }
+
+/// A statement that names a time partition fires no trigger of the message table.
+#[tokio::test(flavor = "multi_thread")]
+async fn sent_records_do_not_reuse_the_offsets_of_an_emptied_time_partition() {
+    for command in ["TRUNCATE", "DELETE FROM"] {
+        let database = TestDatabase::new().await;
+        let log = Log::create(&database, 1).await;
+        let mut sql = database.connection().await;
+        log.append(0, plain(&["a", "b"])).await.unwrap();
+        log.store.log.ends(&[log.key(0)]).await.unwrap();
+        let tables = texts(&mut sql, "SELECT tableoid::regclass::text FROM queue.metadata_queue_message").await;
+        run(&mut sql, &format!("{command} {}", tables[0])).await;
+        send(&mut sql, 0, "c").await;
+        empty(&log).await;
+        assert_eq!(log.seqs(0).await, [3], "{command}");
+    }
+}

@@ -1,13 +1,16 @@
 //! `send` under each transaction mode: no serialization failures, and records in commit order (storage.md D19).
 
+use local_postgres::StopMode;
 use testkit::TestDatabase;
 
 use crate::{
+    number,
     outbox::{empty, left, send},
     records::Log,
     run,
 };
 
+const CURRENT_ID: &str = "SELECT pg_current_xact_id()::text::bigint";
 const IMMEDIATE: &str = "SET CONSTRAINTS ALL IMMEDIATE";
 
 #[tokio::test(flavor = "multi_thread")]
@@ -143,4 +146,27 @@ async fn a_data_only_restore_keeps_the_order_of_waiting_records() {
     run(&mut sql, &format!("INSERT INTO {table} SELECT * FROM dump ORDER BY transaction_id DESC")).await;
     empty(&log).await;
     assert_eq!(log.values(0).await, ["first", "second"]);
+}
+
+/// A dump from another cluster contains transaction ids that this cluster has yet to assign.
+#[tokio::test(flavor = "multi_thread")]
+async fn restored_records_are_not_merged_with_a_new_transaction_of_the_same_id() {
+    let database = TestDatabase::on_private_server_with(&[("autovacuum", "off")]).await;
+    let log = Log::create(&database, 1).await;
+    let mut sql = database.connection().await;
+    let last_id = number(&mut sql, CURRENT_ID).await;
+    send(&mut sql, 0, "first").await;
+    send(&mut sql, 0, "second").await;
+    for table in ["outbox", "outbox_commit"] {
+        let shift = "transaction_id = (transaction_id::text::bigint + 100)::text::xid8";
+        run(&mut sql, &format!("UPDATE queue.metadata_queue_kafka_{table} SET {shift}")).await;
+    }
+    database.server().stop(StopMode::Fast).unwrap();
+    database.server().restart().unwrap();
+    let mut sql = database.connection().await;
+    while number(&mut sql, CURRENT_ID).await < last_id + 100 {}
+    send(&mut sql, 0, "third").await;
+    let log = log.on_another_gateway(&database).await;
+    empty(&log).await;
+    assert_eq!(log.values(0).await, ["first", "second", "third"]);
 }
