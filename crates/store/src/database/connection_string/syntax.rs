@@ -24,7 +24,11 @@ fn url(text: &str) -> Result<Pairs, String> {
     let (location, query) = rest.split_once('?').unwrap_or((rest, ""));
     let (authority, database) = location.split_once('/').unwrap_or((location, ""));
     // Ports stay attached in a list of hosts, where `port` is the default for hosts without one.
-    let (host, port) = if authority.contains(',') { (authority, "") } else { split_port(authority) };
+    // The brackets keep a port apart from a socket directory once that is decoded.
+    let hosts: Vec<String> =
+        authority.split(',').map(split_port).map(|(host, port)| format!("[{host}]:{port}")).collect();
+    let list = hosts.join(",");
+    let (host, port) = if hosts.len() > 1 { (list.as_str(), "") } else { split_port(authority) };
     let mut pairs = Pairs::new();
     for (name, value) in [("user", user), ("password", password), ("host", host), ("port", port), ("dbname", database)]
     {

@@ -64,20 +64,25 @@ pub(crate) struct SocketOptions {
 
 impl SocketOptions {
     /// The defaults detect a vanished server within half a minute, where Linux would wait for 15 minutes.
-    fn read(parameters: &Parameters) -> Result<SocketOptions, String> {
-        let positive = |name, default: i32| -> Result<Option<u32>, String> {
-            Ok(u32::try_from(parameters.number(name)?.unwrap_or(default)).ok().filter(|number| *number > 0))
+    fn read(parameters: &Parameters) -> SocketOptions {
+        let positive = |name, default: i32| -> Option<u32> {
+            // Not an error, because released versions start with any value.
+            let number = parameters.number(name).unwrap_or_else(|reason| {
+                tracing::warn!(reason, default, "ignoring a connection parameter");
+                None
+            });
+            u32::try_from(number.unwrap_or(default)).ok().filter(|number| *number > 0)
         };
         let seconds = |number: u32| Duration::from_secs(number.into());
-        Ok(SocketOptions {
-            connect_timeout: positive("connect_timeout", 0)?.map(seconds),
-            keepalives: positive("keepalives", 1)?.is_some(),
-            keepalives_idle: positive("keepalives_idle", 10)?.map(seconds),
-            keepalives_interval: positive("keepalives_interval", 5)?.map(seconds),
-            keepalives_count: positive("keepalives_count", 3)?,
-            user_timeout: positive("tcp_user_timeout", 15_000)?.map(|ms| Duration::from_millis(ms.into())),
+        SocketOptions {
+            connect_timeout: positive("connect_timeout", 0).map(seconds),
+            keepalives: positive("keepalives", 1).is_some(),
+            keepalives_idle: positive("keepalives_idle", 10).map(seconds),
+            keepalives_interval: positive("keepalives_interval", 5).map(seconds),
+            keepalives_count: positive("keepalives_count", 3),
+            user_timeout: positive("tcp_user_timeout", 15_000).map(|ms| Duration::from_millis(ms.into())),
             required_peer: parameters.owned("requirepeer"),
-        })
+        }
     }
 }
 
@@ -117,7 +122,7 @@ impl Target {
             password_file: parameters.get("passfile").map(PathBuf::from).or_else(|| parameters.in_home(".pgpass")),
             options: parameters.owned("options"),
             statement_cache_capacity: parameters.number("statement-cache-capacity")?.unwrap_or(PREPARED_STATEMENTS),
-            socket: SocketOptions::read(parameters)?,
+            socket: SocketOptions::read(parameters),
             tls: TlsOptions::read(parameters)?,
             channel_binding: BindingPolicy::read(parameters)?,
             auth_methods: AuthMethod::allowed(parameters)?,

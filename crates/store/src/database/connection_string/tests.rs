@@ -17,6 +17,8 @@ fn hosts_have_their_own_ports_and_share_the_other_parameters() {
         ("postgres://me@[::1]:1/db\n", &["::1:1"]),
         ("postgres://me:secret@/db?host=a,b&port=1,2", &["a:1", "b:2"]),
         ("postgres://me:secret@x/db?host=%2Frun%2Fa,%2Frun%2Fb", &["/run/a:5432", "/run/b:5432"]),
+        ("postgres://me@%2Frun%2Fa:1,b:2/db", &["/run/a:1", "b:2"]),
+        ("postgres://me@a/db?connect_timeout=10s&keepalives=true", &["a:5432"]),
         ("user=me dbname=db host=::1,/cloudsql/a:b port=1,", &["::1:1", "/cloudsql/a:b:5432"]),
     ] {
         let targets = targets(text).unwrap();
