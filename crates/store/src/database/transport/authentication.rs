@@ -102,9 +102,14 @@ async fn scram(stream: &mut Stream, mechanism: &str, exchange: Scram, password: 
     expect(stream, OK).await.map(drop)
 }
 
+/// Reads the response to a step of a password exchange.
 async fn expect(stream: &mut Stream, expected: u32) -> Result<Vec<u8>, ConnectError> {
-    let (code, data) = receive(stream).await?;
-    if code == expected { Ok(data) } else { Err(protocol_violation().into()) }
+    match receive(stream).await {
+        Ok((code, data)) if code == expected => Ok(data),
+        Ok(_) => Err(protocol_violation().into()),
+        Err(ConnectError::Server(response)) => Err(ConnectError::PasswordRejected(response)),
+        Err(error) => Err(error),
+    }
 }
 
 async fn receive(stream: &mut Stream) -> Result<(u32, Vec<u8>), ConnectError> {

@@ -10,6 +10,8 @@ pub(super) enum ConnectError {
     Handshake(String),
     /// The server's ErrorResponse.
     Server(Message),
+    /// The server's ErrorResponse to a password.
+    PasswordRejected(Message),
     /// The server requested a password, and none is available for this reason.
     NoPassword(String),
     /// A connection parameter cannot be honoured.
@@ -20,7 +22,7 @@ impl ConnectError {
     /// The ErrorResponse that reports this error to the driver.
     pub(super) fn into_response(self, server: &dyn fmt::Display) -> Message {
         let sqlstate = match self {
-            ConnectError::Server(response) => return response,
+            ConnectError::Server(response) | ConnectError::PasswordRejected(response) => return response,
             // cannot_connect_now: the driver's pool retries until its deadline, which bridges a restart.
             ConnectError::Io(ref error) if error.kind() == io::ErrorKind::ConnectionRefused => "57P03",
             ConnectError::NoPassword(_) => "28P01",
@@ -35,7 +37,9 @@ impl fmt::Display for ConnectError {
         match self {
             ConnectError::Io(error) => error.fmt(formatter),
             ConnectError::Handshake(reason) | ConnectError::Parameter(reason) => reason.fmt(formatter),
-            ConnectError::Server(response) => response.field(b'M').fmt(formatter),
+            ConnectError::Server(response) | ConnectError::PasswordRejected(response) => {
+                response.field(b'M').fmt(formatter)
+            }
             ConnectError::NoPassword(reason) => write!(
                 formatter,
                 "the server requires a password; add it to the URL or use --database-password-file ({reason})"

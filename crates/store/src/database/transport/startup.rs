@@ -76,9 +76,7 @@ async fn negotiate(address: SocketAddr, target: &Target) -> Result<Stream, Conne
 fn may_depend_on_encryption(error: &ConnectError) -> bool {
     match error {
         ConnectError::Handshake(_) => true,
-        ConnectError::Server(response) => {
-            !["28P01", "53", "57"].iter().any(|code| response.field(b'C').starts_with(code))
-        }
+        ConnectError::Server(response) => !["53", "57"].iter().any(|code| response.field(b'C').starts_with(code)),
         _ => false,
     }
 }

@@ -60,3 +60,21 @@ async fn a_server_cannot_skip_the_scram_exchange() {
     });
     assert!(connected.unwrap_err().to_string().contains("does not follow the PostgreSQL protocol"));
 }
+
+/// PgBouncer reports a wrong password as 08P01, and LDAP authentication as 28000.
+#[tokio::test]
+async fn a_rejected_password_is_not_retried_with_other_encryption() {
+    let mock = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let server = server(&format!("postgres://me:secret@{}?sslmode=allow", mock.local_addr().unwrap()));
+    let (connected, _socket) = tokio::join!(server.connect(), async {
+        let mut output = BytesMut::new();
+        Message { tag: b'R', body: vec![0, 0, 0, 3] }.encode(&mut output);
+        Message::fatal("08P01", "wrong password").encode(&mut output);
+        let (mut socket, _) = mock.accept().await.unwrap();
+        // A retry would fail with another error.
+        drop(mock);
+        socket.write_all(&output).await.unwrap();
+        socket
+    });
+    assert!(connected.unwrap_err().to_string().contains("wrong password"));
+}
