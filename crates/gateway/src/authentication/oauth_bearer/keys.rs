@@ -7,7 +7,7 @@ use std::{
 };
 
 use serde_json::Value;
-use tokio::{sync::Mutex, task::spawn_blocking};
+use tokio::{sync::Mutex, task::spawn_blocking, time::timeout};
 use tracing::warn;
 
 use super::{signature::Key, token::Token};
@@ -18,6 +18,8 @@ const READ_AGAIN: Duration = Duration::from_secs(3_600);
 /// For a key that is not there; else a stranger could have them read without end.
 const LOOK_AGAIN: Duration = Duration::from_secs(10);
 const PATIENCE: Duration = Duration::from_secs(10);
+/// How long a client waits for a slow issuer before its token is verified with the previous keys.
+const MAX_REFRESH_WAIT: Duration = Duration::from_secs(2);
 
 #[derive(Clone)]
 pub(super) struct Keys {
@@ -49,13 +51,13 @@ impl Keys {
     /// In words for the log: there are none, and they cannot be read.
     pub(super) async fn verify(&self, token: &Token<'_>) -> Result<bool, String> {
         let verifies = |known: &Known| known.set.iter().any(|key| key.verifies(token));
+        if self.known().is_some_and(|known| known.since.elapsed() >= READ_AGAIN) {
+            // The task continues after the timeout and logs its own failure.
+            let keys = self.clone();
+            let _ = timeout(MAX_REFRESH_WAIT, tokio::spawn(async move { keys.read_if(READ_AGAIN).await })).await;
+        }
         let known = self.known();
-        if let Some(known) = known.as_ref().filter(|known| verifies(known)) {
-            if known.since.elapsed() >= READ_AGAIN && self.reading.try_lock().is_ok() {
-                // Whose key is known does not wait for the issuer.
-                let keys = self.clone();
-                tokio::spawn(async move { keys.read_if(READ_AGAIN).await });
-            }
+        if known.as_ref().is_some_and(verifies) {
             return Ok(true);
         }
         self.read_if(LOOK_AGAIN).await?;
@@ -113,5 +115,32 @@ fn decode_text(bytes: &[u8]) -> String {
         [0xFF, 0xFE, text @ ..] => utf16(text, u16::from_le_bytes),
         [0xFE, 0xFF, text @ ..] => utf16(text, u16::from_be_bytes),
         [0xEF, 0xBB, 0xBF, text @ ..] | text => String::from_utf8_lossy(text).into_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD as BASE64};
+    use ring::signature::{Ed25519KeyPair, KeyPair};
+    use serde_json::json;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn the_first_token_after_the_refresh_interval_cannot_use_a_removed_key() {
+        let pair = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).unwrap();
+        let signed = format!("{}.{}", BASE64.encode(r#"{"alg": "EdDSA"}"#), BASE64.encode("{}"));
+        let text = format!("{signed}.{}", BASE64.encode(pair.sign(signed.as_bytes())));
+        let token = Token::parse(&text).unwrap();
+        let path = std::env::temp_dir().join(format!("pgqueue-jwks-{}.json", std::process::id()));
+        let key = json!({"kty": "OKP", "crv": "Ed25519", "x": BASE64.encode(pair.public_key())});
+        fs::write(&path, json!({"keys": [key]}).to_string()).unwrap();
+        let keys = Keys::new(format!("file://{}", path.display()));
+        assert_eq!(keys.verify(&token).await, Ok(true));
+
+        fs::write(&path, r#"{"keys": []}"#).unwrap();
+        keys.known.write().unwrap().as_mut().unwrap().since -= READ_AGAIN;
+        assert_eq!(keys.verify(&token).await, Ok(false));
+        fs::remove_file(path).unwrap();
     }
 }
