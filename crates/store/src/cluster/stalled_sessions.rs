@@ -9,10 +9,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use sqlx::Row;
+use sqlx::{Connection, PgConnection, Row, postgres::PgRow};
+use tokio::sync::OnceCell;
 
 use crate::{
-    database::{Database, statements},
+    database::{Database, Statement, statements},
     error::StoreError,
 };
 
@@ -32,6 +33,10 @@ const WAITING: &str = "SELECT a.pid, a.xact_start, a.wait_event, \
 statements! {
     struct SessionStatements where waiting = WAITING;
 
+    /// → whether the `role` setting hides the sessions of this session's own login role.
+    needs_login_role: "SELECT NOT (pg_has_role(session_user, 'USAGE') \
+        OR pg_has_role('pg_read_all_stats', 'USAGE') AND pg_has_role('pg_signal_backend', 'USAGE'))";
+
     /// → pid, progress.
     waiting: "SELECT pid, progress FROM ({waiting}) w";
 
@@ -43,13 +48,19 @@ statements! {
 pub struct StalledSessions {
     db: Database,
     statements: SessionStatements,
+    needs_login_role: OnceCell<bool>,
     /// By process id and progress.
     first_seen: Mutex<HashMap<(i32, String), Instant>>,
 }
 
 impl StalledSessions {
     pub(crate) fn new(db: Database) -> Self {
-        Self { statements: SessionStatements::new(db.tables()), db, first_seen: Mutex::default() }
+        Self {
+            statements: SessionStatements::new(db.tables()),
+            db,
+            needs_login_role: OnceCell::new(),
+            first_seen: Mutex::default(),
+        }
     }
 
     /// Terminates gateway sessions that hold locks on these tables and have waited for their client for `lease`.
@@ -61,7 +72,7 @@ impl StalledSessions {
         // Every other connection may be waiting for the stalled session.
         let mut connection = self.db.acquire_for_lease().await?;
         let mut waiting = Vec::new();
-        for row in self.statements.waiting().fetch_all(&mut *connection).await? {
+        for row in self.query(&mut connection, self.statements.waiting()).await? {
             waiting.push((row.try_get("pid")?, row.try_get("progress")?));
         }
         let mut outcome = Ok(());
@@ -71,17 +82,29 @@ impl StalledSessions {
                 continue;
             }
             let statement = self.statements.terminate().bind(pid).bind(progress).bind(lease.as_secs_f64());
-            match statement.bind(stalled_for >= LONG_STALL).fetch_optional(&mut *connection).await {
-                Ok(Some(_)) => tracing::warn!(
+            match self.query(&mut connection, statement.bind(stalled_for >= LONG_STALL)).await {
+                Ok(rows) if rows.is_empty() => {}
+                Ok(_) => tracing::warn!(
                     pid,
                     ?stalled_for,
                     "terminated the PostgreSQL session of an unresponsive gateway; its transaction is rolled back"
                 ),
-                Ok(None) => {}
                 Err(error) => outcome = Err(error.into()),
             }
         }
         outcome
+    }
+
+    /// Runs the statement as a role that can see the other gateways' sessions.
+    async fn query(&self, connection: &mut PgConnection, statement: Statement<'_>) -> Result<Vec<PgRow>, sqlx::Error> {
+        let check = async { self.statements.needs_login_role().fetch_one(&mut *connection).await?.try_get(0) };
+        if !*self.needs_login_role.get_or_try_init(|| check).await? {
+            return statement.fetch_all(connection).await;
+        }
+        let mut transaction = connection.begin_with("BEGIN; SET LOCAL ROLE NONE").await?;
+        let rows = statement.fetch_all(&mut *transaction).await?;
+        transaction.commit().await?;
+        Ok(rows)
     }
 
     fn track(&self, waiting: Vec<(i32, String)>) -> HashMap<(i32, String), Instant> {

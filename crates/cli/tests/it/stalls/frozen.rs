@@ -29,6 +29,18 @@ async fn a_frozen_gateway_loses_its_locks_and_is_fenced() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_frozen_gateway_loses_its_locks_when_its_login_role_switches_to_the_owner() {
+    let database = TestDatabase::empty().await;
+    let owner = database.url().rsplit('/').next().unwrap().split('?').next().unwrap();
+    let roles = format!(
+        "CREATE ROLE {owner}; GRANT CREATE ON DATABASE {owner} TO {owner};
+         CREATE ROLE {owner}_login LOGIN PASSWORD 'secret' IN ROLE {owner}; ALTER ROLE {owner}_login SET role = {owner}"
+    );
+    Sql::open(&database, &roles).await;
+    Box::pin(freeze_and_resume(&database, &database.url_as(&format!("{owner}_login")), false)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_frozen_gateway_loses_its_locks_behind_a_pooler() {
     let database = TestDatabase::empty().await;
     let mode = if keeps_track_of_statements() { "pool_mode = transaction\nmax_prepared_statements = 100" } else { "" };
