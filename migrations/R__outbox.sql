@@ -210,10 +210,6 @@ BEGIN
 END
 $$;
 
--- Default privileges may withhold this.
-GRANT EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___send_text(text, text, text, jsonb, int),
-    __SCHEMA__.__PREFIX___send_json(text, text, jsonb, jsonb, int) TO PUBLIC;
-
 -- step: the next records of one partition
 -- Its lock is held. kafka_max_timestamp: of the log so far, if that is later than now.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_append_sent(
@@ -221,6 +217,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_append_sent(
 RETURNS void
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
+SET lock_timeout = '50ms'
 AS $$
 #variable_conflict use_column
 BEGIN
@@ -286,9 +283,6 @@ BEGIN
 END
 $$;
 
--- Running gateways have no grant of their own on a new function. It runs with the caller's privileges.
-GRANT EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_order_outbox(int) TO PUBLIC;
-
 -- step: what was committed is appended
 -- About max_records at most; returns the partitions that have got some. Partitions whose lock somebody has wait for the next
 -- call, and all of them while another gateway is at it. What was sent to a topic that is deleted now is gone.
@@ -345,7 +339,11 @@ BEGIN
                         CASE WHEN part.max_timestamp > part.now_ms THEN part.max_timestamp END);
                     refusal := NULL;
                     EXIT;
-                EXCEPTION WHEN OTHERS THEN
+                EXCEPTION WHEN lock_not_available THEN
+                    -- Another session has locked a waiting record. The other partitions continue.
+                    refusal := SQLERRM;
+                    EXIT;
+                WHEN OTHERS THEN
                     -- These pass, or are nobody's fault here: connections, resources, locks, the server's state.
                     IF left(SQLSTATE, 2) IN ('08', '40', '53', '55', '57', '58', 'XX') THEN
                         RAISE;

@@ -250,3 +250,17 @@ async fn sent_records_do_not_reuse_the_offsets_of_an_emptied_time_partition() {
         assert_eq!(log.seqs(0).await, [3], "{command}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_locked_outbox_row_delays_only_its_own_partition() {
+    let database = TestDatabase::new().await;
+    let log = Log::create(&database, 2).await;
+    let mut sql = database.connection().await;
+    send(&mut sql, 0, "locked").await;
+    send(&mut sql, 1, "free").await;
+    run(&mut sql, "BEGIN; DELETE FROM queue.metadata_queue_kafka_outbox WHERE partition_id = 0").await;
+    assert_eq!(log.store.log.append_sent().await.unwrap(), [log.key(1)]);
+    run(&mut sql, "ROLLBACK").await;
+    empty(&log).await;
+    assert_eq!(log.values(0).await, ["locked"]);
+}
