@@ -85,7 +85,7 @@ BEGIN
     -- which the existing bound is a round time.
     FOR zone IN SELECT substr(s.setting, 10) FROM pg_db_role_setting r, unnest(r.setconfig) AS s(setting)
                  WHERE s.setting ILIKE 'timezone=%'
-                   AND r.setdatabase IN (0, (SELECT d.oid FROM pg_database d WHERE d.datname = current_database()))
+                   AND r.setdatabase IN (0, __SCHEMA__.__PREFIX___kafka_database_oid())
                  UNION ALL VALUES (current_setting('log_timezone')), ('UTC') LOOP
         PERFORM set_config('timezone', zone, true);
         EXIT WHEN extract(epoch FROM lower_bound::time) % extract(epoch FROM width) = 0;

@@ -5,7 +5,8 @@
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_database_oid()
 RETURNS oid
 LANGUAGE sql IMMUTABLE AS $$
-    SELECT oid FROM pg_catalog.pg_database WHERE datname = pg_catalog.current_database()
+    -- Some installations revoke SELECT on pg_database.
+    SELECT objid FROM pg_catalog.pg_get_object_address('database', ARRAY[pg_catalog.current_database()::text], '{}')
 $$;
 
 -- step: detection
@@ -229,7 +230,8 @@ DECLARE
 BEGIN
     FOR gateway IN SELECT a.grantee FROM pg_class c, aclexplode(c.relacl) a
                     WHERE c.oid = '__SCHEMA__.__PREFIX___kafka_cluster'::regclass
-                      AND a.privilege_type = 'UPDATE' AND a.grantee NOT IN (0, c.relowner) LOOP
+                      AND a.privilege_type = 'UPDATE' AND a.grantee NOT IN (0, c.relowner)
+                    UNION SELECT member FROM pg_auth_members WHERE roleid = 'pg_write_all_data'::regrole LOOP
         EXECUTE format('GRANT SELECT ON __SCHEMA__.__PREFIX___kafka_epoch, __SCHEMA__.__PREFIX___kafka_epoch_start TO %s', gateway);
         EXECUTE format('GRANT EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_recovery_epoch, __SCHEMA__.__PREFIX___kafka_recover,
                             __SCHEMA__.__PREFIX___kafka_check_sequences TO %s', gateway);

@@ -181,7 +181,8 @@ async fn run(
     let last = steps.len().saturating_sub(1);
     for (number, step) in steps.into_iter().enumerate() {
         lock.check().await?;
-        let mut sql = step.sql;
+        let grants = grant_new_functions(connection, &step.sql).await?;
+        let mut sql = step.sql + &grants;
         if number == last {
             sql.push_str(&format!(
                 "\n; INSERT INTO {} (script, checksum) VALUES ('{}', '{}') ON CONFLICT (script) \
@@ -196,4 +197,18 @@ async fn run(
             .map_err(|error| error.in_context(&format!("{}, {}", script.name, step.title)))?;
     }
     Ok(())
+}
+
+/// Default privileges may withhold EXECUTE on a new function, and running gateways call it through the functions that the
+/// migration replaces. Existing functions keep their privileges.
+async fn grant_new_functions(connection: &mut PgConnection, step: &str) -> Result<String, StoreError> {
+    let new: Vec<String> = sqlx::query_scalar("SELECT s FROM unnest($1::text[]) s WHERE to_regprocedure(s) IS NULL")
+        .bind(declared::public_functions(step))
+        .fetch_all(connection)
+        .await?;
+    Ok(if new.is_empty() {
+        String::new()
+    } else {
+        format!("\n; GRANT EXECUTE ON FUNCTION {} TO PUBLIC", new.join(", "))
+    })
 }

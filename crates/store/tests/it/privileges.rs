@@ -218,3 +218,64 @@ async fn the_schema_of_a_newer_gateway_is_not_repaired() {
     migrate(database.store()).await;
     assert_eq!(attributes(&mut sql).await, expected);
 }
+
+#[tokio::test]
+async fn public_privileges_on_columns_and_the_producer_id_sequence_are_revoked() {
+    let database = TestDatabase::new().await;
+    let mut sql = database.connection().await;
+    let grants = "GRANT UPDATE (next_seq) ON queue.metadata_queue_kafka_partition TO PUBLIC;
+        GRANT ALL ON queue.metadata_queue_kafka_producer_id_seq TO PUBLIC";
+    run(&mut sql, grants).await;
+    assert_eq!(migrate(database.store()).await.drift.repaired.iter().filter(|drift| drift.is_unsafe).count(), 2);
+    let remaining =
+        "SELECT count(*) WHERE has_any_column_privilege('public', 'queue.metadata_queue_kafka_partition', 'UPDATE')
+        OR has_sequence_privilege('public', 'queue.metadata_queue_kafka_producer_id_seq', 'UPDATE')";
+    assert_eq!(number(&mut sql, remaining).await, 0);
+}
+
+/// An installation whose owner is not a superuser, in a database that withholds two default privileges.
+async fn hardened_installation(database: &TestDatabase) -> Store {
+    let mut sql = database.connection().await;
+    run(&mut sql, "CREATE SCHEMA queue; REVOKE SELECT ON pg_database FROM PUBLIC").await;
+    let owner = create_role(&mut sql).await;
+    run(&mut sql, &format!("ALTER SCHEMA queue OWNER TO {owner}")).await;
+    run(&mut sql, &format!("ALTER DEFAULT PRIVILEGES FOR ROLE {owner} REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC")).await;
+    let store = Store::connect(StoreConfig::new(database.url_as(&owner))).unwrap();
+    migrate(&store).await;
+    store
+}
+
+/// The next migration creates the recovery functions, as an upgrade from V020 does.
+const UNDO_RECOVERY: &str =
+    "DROP FUNCTION queue.metadata_queue_kafka_recover, queue.metadata_queue_kafka_epoch_end_offset;
+    DELETE FROM queue.metadata_queue_kafka_migration WHERE script = 'R__kafka_recovery.sql'";
+
+#[tokio::test]
+async fn a_serving_role_can_use_the_functions_that_an_upgrade_adds() {
+    let database = TestDatabase::empty().await;
+    let owner = hardened_installation(&database).await;
+    let mut sql = database.connection().await;
+    let role = create_role(&mut sql).await;
+    let grants = format!(
+        "GRANT pg_read_all_data, pg_write_all_data TO {role}; GRANT USAGE ON ALL SEQUENCES IN SCHEMA queue TO {role};
+         GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA queue TO {role}; {UNDO_RECOVERY}"
+    );
+    run(&mut sql, &grants).await;
+    migrate(&owner).await;
+    let serving = Store::connect(StoreConfig::new(database.url_as(&role))).unwrap();
+    assert_eq!(serving.schema.missing_grants().await.unwrap(), [""; 0]);
+    let log = Log::without_writers(&database, 1).await;
+    assert_eq!(serving.log.ends(&[log.key(0)]).await.unwrap().len(), 1);
+}
+
+#[tokio::test]
+async fn a_migration_by_a_superuser_leaves_all_objects_with_their_owner() {
+    let database = TestDatabase::empty().await;
+    let owner = hardened_installation(&database).await;
+    let mut sql = database.connection().await;
+    run(&mut sql, &format!("{UNDO_RECOVERY}; ALTER TABLE queue.metadata_queue_kafka_epoch OWNER TO CURRENT_USER"))
+        .await;
+    migrate(database.store()).await;
+    assert_eq!(owner.schema.missing_grants().await.unwrap(), [""; 0]);
+    assert_eq!(functions_where(&mut sql, "proowner = current_user::regrole").await, [""; 0]);
+}

@@ -13,7 +13,7 @@ use crate::database::Tables;
 pub(super) struct Declared {
     functions: Vec<Function>,
     triggers: Vec<Trigger>,
-    /// The gateway's own, without the six tables of pgQueue.
+    /// The gateway's own tables and sequences, without the six tables of pgQueue.
     tables: Vec<String>,
 }
 
@@ -70,10 +70,22 @@ impl Declared {
                     trigger.is_always |= trigger.name == name && trigger.relation == relation;
                 }
             }
-            ["CREATE", "TABLE", name, ..] => self.tables.push(name.to_owned()),
+            ["CREATE", "TABLE" | "SEQUENCE", name, ..] => self.tables.push(name.to_owned()),
             _ => {}
         }
     }
+}
+
+/// The signatures of the functions that `sql` creates and that every role may execute.
+pub(super) fn public_functions(sql: &str) -> Vec<String> {
+    let mut declared = Declared::default();
+    statements(sql).iter().for_each(|statement| declared.apply(statement));
+    declared
+        .functions
+        .into_iter()
+        .filter(|function| function.allows_public)
+        .map(|function| function.signature)
+        .collect()
 }
 
 impl Function {

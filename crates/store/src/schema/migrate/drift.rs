@@ -42,6 +42,7 @@ pub(super) async fn find(connection: &mut PgConnection, tables: &Tables) -> Resu
         .bind(Json(Declared::from_scripts(tables)))
         .bind(&tables.message)
         .bind([tables.kafka_scram_credential.as_str()])
+        .bind(&tables.kafka_migration)
         .fetch_all(connection)
         .await?;
     rows.iter()

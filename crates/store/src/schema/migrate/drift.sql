@@ -1,4 +1,5 @@
--- ($1 the objects of declared.rs, $2 the message table, $3 tables that hold secrets) -> description, is_unsafe, repair
+-- ($1 the objects of declared.rs, $2 the message table, $3 tables that hold secrets, $4 the migration table)
+-- -> description, is_unsafe, repair
 WITH functions AS (
     SELECT d.*, p.oid, p.proname, p.proowner, p.prosecdef, p.proconfig, p.prorettype = 'trigger'::regtype AS is_trigger,
            coalesce(p.proacl, acldefault('f', p.proowner)) AS acl
@@ -10,6 +11,9 @@ WITH functions AS (
            format('ALTER TABLE %s ENABLE %s TRIGGER %I', d.relation, CASE WHEN d.is_always THEN 'ALWAYS' END, d.name) AS enable
       FROM jsonb_to_recordset($1::jsonb->'triggers') AS d(name name, relation text, definition text, is_always boolean)
       LEFT JOIN pg_trigger t ON t.tgrelid = to_regclass(d.relation) AND t.tgname = d.name
+), relations AS (
+    SELECT d.name, c.oid, c.relowner, CASE c.relkind WHEN 'S' THEN 'sequence' ELSE 'table' END AS kind, c.relacl
+      FROM jsonb_array_elements_text($1::jsonb->'tables') d(name) JOIN pg_class c ON c.oid = to_regclass(d.name)
 )
 SELECT format('PUBLIC can execute function %s, which runs with its owner''s privileges', f.signature) AS description,
        true AS is_unsafe, format('REVOKE EXECUTE ON FUNCTION %s FROM PUBLIC', f.signature) AS repair
@@ -52,9 +56,19 @@ SELECT format('trigger %I on %s calls the internal function %s', t.tgname, t.tgr
   FROM functions f JOIN pg_trigger t ON t.tgfoid = f.oid JOIN pg_class c ON c.oid = t.tgrelid
  WHERE f.is_definer AND t.tgparentid = 0 AND NOT EXISTS (SELECT FROM triggers own WHERE own.oid = t.oid)
 UNION
-SELECT format('PUBLIC has %s privileges on table %s', string_agg(DISTINCT a.privilege_type, ', '), d.name),
-       true, format('REVOKE %s ON %s FROM PUBLIC', string_agg(DISTINCT a.privilege_type, ', '), d.name)
-  FROM jsonb_array_elements_text($1::jsonb->'tables') d(name) JOIN pg_class c ON c.oid = to_regclass(d.name), aclexplode(c.relacl) a
- WHERE a.grantee = 0 AND (a.privilege_type <> 'SELECT' OR d.name = ANY ($3))
- GROUP BY d.name
+-- Revoking a privilege on a table also revokes it on the columns.
+SELECT format('PUBLIC has %s privileges on %s %s', string_agg(DISTINCT a.privilege_type, ', '), r.kind, r.name),
+       true, format('REVOKE %s ON %s FROM PUBLIC', string_agg(DISTINCT a.privilege_type, ', '), r.name)
+  FROM relations r,
+       LATERAL (SELECT r.relacl UNION ALL SELECT attacl FROM pg_attribute WHERE attrelid = r.oid AND NOT attisdropped) granted(acl),
+       aclexplode(granted.acl) a
+ WHERE a.grantee = 0 AND (a.privilege_type NOT IN ('SELECT', 'USAGE') OR r.name = ANY ($3))
+ GROUP BY r.kind, r.name
+UNION
+-- Typically created when a superuser migrated another role's schema.
+SELECT format('%s %s belongs to %s instead of %s', o.kind, o.name, o.owner::regrole, migrations.relowner::regrole),
+       false, format('ALTER %s %s OWNER TO %s', upper(o.kind), o.name, migrations.relowner::regrole)
+  FROM (SELECT kind, name, relowner FROM relations UNION ALL SELECT 'function', signature, proowner FROM functions) o(kind, name, owner)
+  JOIN relations migrations ON migrations.name = $4
+ WHERE NOT pg_has_role(migrations.relowner, o.owner, 'USAGE')
 ORDER BY is_unsafe DESC, description
