@@ -44,7 +44,13 @@ async fn members_with_nothing_to_read_cost_next_to_nothing() {
     let mut coordinator = gateway.client().await;
     assert_eq!(coordinator.call(12, metadata("orders")).await.topics[0].error_code, 0);
     let mut members = Vec::new();
+    let mut last_heartbeat = Instant::now();
     for number in 0..MEMBERS {
+        // On a busy machine, joining all groups takes longer than a session timeout.
+        if last_heartbeat.elapsed() >= HEARTBEATS {
+            heartbeat_all(&mut coordinator, &members).await;
+            last_heartbeat = Instant::now();
+        }
         let group_id = format!("group-{number}");
         let joined = joined(&mut coordinator, 9, &group_id).await;
         assert_eq!(coordinator.call(5, sync(5, &group_id, &joined)).await.error_code, 0);
@@ -76,10 +82,14 @@ async fn find(mut client: Client, connection: &mut PgConnection) -> Duration {
 
 async fn send_heartbeats(mut client: Client, members: Vec<(String, String)>) {
     loop {
-        for (group_id, member_id) in &members {
-            assert_eq!(client.call(4, heartbeat(group_id, 1, member_id)).await.error_code, 0);
-        }
+        heartbeat_all(&mut client, &members).await;
         sleep(HEARTBEATS).await;
+    }
+}
+
+async fn heartbeat_all(client: &mut Client, members: &[(String, String)]) {
+    for (group_id, member_id) in members {
+        assert_eq!(client.call(4, heartbeat(group_id, 1, member_id)).await.error_code, 0);
     }
 }
 

@@ -155,6 +155,7 @@ async fn readers_and_writers_do_not_notice() {
     let converting = log.on_another_gateway(&database).await;
     let reading = log.on_another_gateway(&database).await;
     let until = Instant::now() + Duration::from_secs(5);
+    let is_converting = std::cell::Cell::new(true);
     let write = async {
         let mut next = 0;
         while Instant::now() < until {
@@ -168,7 +169,7 @@ async fn readers_and_writers_do_not_notice() {
     };
     let read = async {
         let (mut next, mut passes) = (0, 0);
-        while Instant::now() < until || next > 0 {
+        while is_converting.get() || next > 0 {
             let read = reading.read(0, next, 20_000).await.unwrap();
             for read in read.iter().filter(|read| read.offset >= next) {
                 assert_eq!(read.value, Some(read.offset.to_string().into_bytes()));
@@ -186,10 +187,13 @@ async fn readers_and_writers_do_not_notice() {
     };
     let convert = async {
         let mut records = 0;
-        while Instant::now() < until {
+        while is_converting.get() {
+            // The last round starts after the writes, so it converts the whole log however slow the machine is.
+            let is_last = Instant::now() >= until;
             for format in FORMATS {
                 records += converting.convert(format).await;
             }
+            is_converting.set(!is_last);
         }
         records
     };
