@@ -23,21 +23,21 @@ const FIRST_SLOTS: Duration = Duration::from_secs(2);
 /// What each gateway does for itself.
 const OWN: [Periodic<Shared>; 12] = [
     Periodic {
-        name: "look at Postgres",
+        name: "check the PostgreSQL connection",
         period: |_| Duration::from_secs(2),
         turn: always,
         wake: never,
         run: |shared| Box::pin(ready::look_at_postgres(shared)),
     },
     Periodic {
-        name: "look at the schema",
+        name: "check the schema",
         period: |_| Duration::from_secs(30),
         turn: always,
         wake: never,
         run: |shared| Box::pin(ready::look_at_schema(shared)),
     },
     Periodic {
-        name: "renew the coordinator slots",
+        name: "renew the coordinator lease",
         period: between_renewals,
         turn: always,
         wake: |shared| Box::pin(shared.store.cluster.nodes_changed()),
@@ -56,14 +56,14 @@ const OWN: [Periodic<Shared>; 12] = [
     },
     Periodic {
         // Beside the renewals, which must not wait for it.
-        name: "load the groups of new coordinator slots",
+        name: "load the consumer groups of newly acquired coordinator slots",
         period: between_renewals,
         turn: always,
         wake: tenure_changed,
         run: |shared| Box::pin(async move { shared.coordinator.arrange().await.map(|()| Next::InTime) }),
     },
     Periodic {
-        name: "lease the members' partitions",
+        name: "renew the partition leases of group members",
         // A quarter of the shortest session timeout.
         period: |_| Duration::from_millis(1_500),
         turn: always,
@@ -71,7 +71,7 @@ const OWN: [Periodic<Shared>; 12] = [
         run: |shared| Box::pin(async move { shared.coordinator.keep_leases().await.map(|()| Next::InTime) }),
     },
     Periodic {
-        name: "look at the quotas of clients and what they are to report",
+        name: "reload client quotas and client metrics subscriptions",
         period: |_| Duration::from_secs(2),
         turn: always,
         wake: never,
@@ -83,21 +83,21 @@ const OWN: [Periodic<Shared>; 12] = [
         },
     },
     Periodic {
-        name: "look at the ACLs",
+        name: "reload the ACLs",
         period: |_| Duration::from_millis(800),
         turn: always,
         wake: never,
         run: |shared| Box::pin(look_at_acls(shared)),
     },
     Periodic {
-        name: "look at the certificates",
+        name: "reload the TLS certificates",
         period: |_| Duration::from_secs(10),
         turn: always,
         wake: never,
         run: |shared| Box::pin(look_at_certificates(shared)),
     },
     Periodic {
-        name: "append what SQL has sent",
+        name: "publish records from the SQL outbox",
         // Where nobody waits for records. One gateway for all would not see that somebody waits at another.
         period: |_| Duration::from_secs(2),
         turn: always,
@@ -106,7 +106,7 @@ const OWN: [Periodic<Shared>; 12] = [
     },
     Periodic {
         // Of the groups that it coordinates.
-        name: "expire offsets",
+        name: "expire committed offsets",
         period: |shared| Duration::from_millis(shared.config.groups.offsets_retention_check_interval_ms),
         turn: always,
         wake: never,
@@ -114,7 +114,7 @@ const OWN: [Periodic<Shared>; 12] = [
     },
     Periodic {
         // Of these groups too.
-        name: "look for offsets past the end",
+        name: "check for committed offsets past the log end offset",
         period: |_| Duration::from_secs(60),
         turn: always,
         wake: never,
@@ -138,7 +138,7 @@ pub(crate) fn start(shared: &Arc<Shared>, prepared: bool) {
         let tell = move |task: &str, error: &dyn Display| {
             // A gateway that is not ready has said why, and that says more.
             if telling.readiness.reason().is_none() {
-                warn!(%error, "cannot {task}; will try again");
+                warn!(%error, "cannot {task}; retrying");
             }
         };
         until_the_end(shared, task.repeat(shared.clone(), tell));
@@ -198,7 +198,7 @@ pub(crate) async fn first_slots(shared: &Shared) {
         shared.coordinator.arrange().await
     };
     if let Ok(Err(error)) = timeout(FIRST_SLOTS, first).await {
-        warn!(%error, "no coordinator slots yet; will try again");
+        warn!(%error, "cannot acquire coordinator slots at startup; retrying in the background");
     }
 }
 
@@ -206,6 +206,10 @@ pub(crate) async fn first_slots(shared: &Shared) {
 /// drop connections, and with them what they have asked.
 pub(crate) async fn known_to_others(shared: &Shared) {
     if let Err(error) = shared.membership.known_to_others().await {
-        warn!(%error, "other gateways may not know of this one yet");
+        warn!(
+            %error,
+            "cannot confirm that the other gateways have discovered this gateway; clients may briefly see \
+             inconsistent broker lists"
+        );
     }
 }

@@ -67,7 +67,7 @@ impl Shared {
         if self.shutdown.is_ending() {
             return Some("shutting down".to_owned());
         }
-        let leaders_unknown = || "waiting for the first heartbeat, which tells the partitions' leaders".to_owned();
+        let leaders_unknown = || "waiting for the first heartbeat to determine the partition leaders".to_owned();
         self.readiness.reason().or_else(|| self.store.cluster.leadership().is_none().then(leaders_unknown))
     }
 }

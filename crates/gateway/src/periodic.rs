@@ -83,7 +83,10 @@ impl<C> Periodic<C> {
                             tell_once(&error);
                         }
                         Ok(_) => {}
-                        Err(panic) => tell_once(&format_args!("a panic, which is a bug: {}", words(&*panic))),
+                        Err(panic) => tell_once(&format_args!(
+                            "the task panicked (this is a bug in the gateway): {}",
+                            words(&*panic)
+                        )),
                     }
                     backoff.next_delay()
                 }
@@ -104,7 +107,7 @@ fn jittered(period: Duration) -> Duration {
 
 fn words(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<&str>().copied();
-    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no words")
+    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no panic message")
 }
 
 #[cfg(test)]

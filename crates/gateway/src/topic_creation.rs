@@ -18,7 +18,10 @@ pub(crate) fn check_name(name: &str) -> Result<TopicName, Refusal> {
     let parsed = TopicName::parse(name)
         .map_err(|invalid| Refusal::new(ErrorCode::InvalidTopicException, invalid.to_string()))?;
     if is_internal_topic(name) {
-        return Err(Refusal::new(ErrorCode::InvalidTopicException, format!("topic {name} is internal")));
+        return Err(Refusal::new(
+            ErrorCode::InvalidTopicException,
+            format!("topic name {name} is reserved for an internal Kafka topic"),
+        ));
     }
     Ok(parsed)
 }
@@ -26,7 +29,7 @@ pub(crate) fn check_name(name: &str) -> Result<TopicName, Refusal> {
 /// Refuses more partitions than a topic can have.
 pub(crate) fn check_maximum(partitions: i32) -> Result<(), Refusal> {
     if partitions > MAX_PARTITIONS {
-        let message = format!("number of partitions is {partitions}; pgQueue allows {MAX_PARTITIONS}");
+        let message = format!("number of partitions is {partitions}; the maximum is {MAX_PARTITIONS}");
         return Err(Refusal::new(ErrorCode::InvalidPartitions, message));
     }
     Ok(())
@@ -40,16 +43,16 @@ pub(crate) fn check_brokers(assignments: &[&[BrokerId]]) -> Result<(), Refusal> 
     let factor = assignments.first().map_or(0, |brokers| brokers.len());
     for brokers in assignments {
         if brokers.is_empty() {
-            return refuse("a partition is assigned to no broker");
+            return refuse("the replica assignment has a partition with no brokers");
         }
         if brokers.len() != factor {
-            return refuse("partitions are assigned to unequal numbers of brokers");
+            return refuse("all partitions in the replica assignment must have the same number of brokers");
         }
         if brokers.iter().any(|broker| broker.0 < 0) {
-            return refuse("a broker id is negative");
+            return refuse("the replica assignment has a negative broker ID");
         }
         if brokers.iter().collect::<HashSet<_>>().len() != factor {
-            return refuse("a partition is assigned to the same broker twice");
+            return refuse("the replica assignment lists the same broker twice for one partition");
         }
     }
     Ok(())
@@ -63,7 +66,7 @@ pub(crate) async fn create(
     configs: BTreeMap<String, String>,
 ) -> Result<Arc<Topic>, StoreError> {
     if !ctx.shared.readiness.is_prepared() {
-        return Err(StoreError::SchemaNotReady("the gateway has not finished its start".to_owned()));
+        return Err(StoreError::SchemaNotReady("the gateway is still starting".to_owned()));
     }
     let name = name.to_string();
     let new = NewTopic { name, partition_count, configs };

@@ -20,11 +20,11 @@ pub enum StoredGroup {
 
 #[derive(Debug, Error)]
 pub enum StoredError {
-    #[error("stored group is malformed: {0}")]
+    #[error("the stored group state is malformed: {0}")]
     Malformed(#[from] serde_json::Error),
-    #[error("stored group is of type {0}, which this gateway does not know")]
+    #[error("the stored group state has unsupported type {0}; a newer gateway may have written it")]
     UnknownType(String),
-    #[error("stored group has version {0}, which this gateway does not know")]
+    #[error("the stored group state has unsupported version {0}; a newer gateway may have written it")]
     TooNew(u32),
 }
 

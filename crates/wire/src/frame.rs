@@ -86,11 +86,14 @@ impl FrameLimits {
 /// The peer does not speak Kafka's protocol, or wants too much; the connection has to end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum FrameError {
-    #[error("frame size {0} cannot hold a request")]
+    #[error("invalid request size {0}: too small for a Kafka request header")]
     TooSmall(i32),
-    #[error("frame of {size} bytes is larger than the limit of {limit}")]
+    #[error("request of {size} bytes exceeds the limit of {limit} bytes")]
     Oversized { size: usize, limit: usize },
-    #[error("frame of {size} bytes for API key {api_key} is larger than the limit of {limit}")]
+    #[error(
+        "request of {size} bytes for API key {api_key} exceeds the limit of {limit} bytes; raise --max-request-bytes \
+         for Produce or --max-other-request-bytes for other APIs"
+    )]
     TooLarge { size: usize, limit: usize, api_key: i16 },
 }
 

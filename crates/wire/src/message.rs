@@ -15,21 +15,21 @@ const USUAL_RESPONSE: usize = 512;
 /// Why bytes are no request (or, for a client, no response).
 #[derive(Debug, Error)]
 pub enum DecodeError {
-    #[error("API key {0} is not known")]
+    #[error("unknown API key {0}")]
     UnknownApi(i16),
-    #[error("version {api_version} of API key {api_key} is not known")]
+    #[error("unknown version {api_version} of API key {api_key}")]
     UnknownVersion { api_key: i16, api_version: i16 },
     /// A length does not fit, the bytes end too early, or they would swell when decoded.
     #[error(transparent)]
     Malformed(#[from] Malformed),
     /// The message crate refuses a value: null where null is not allowed, or invalid UTF-8.
-    #[error("API key {api_key} version {api_version}: {reason}")]
+    #[error("cannot decode API key {api_key} version {api_version}: {reason}")]
     Invalid { api_key: i16, api_version: i16, reason: String },
 }
 
 /// Why a message cannot be written: nearly always a field that its version does not have.
 #[derive(Debug, Error)]
-#[error("API key {api_key} version {api_version} cannot be encoded: {reason}")]
+#[error("cannot encode API key {api_key} version {api_version}: {reason}")]
 pub struct EncodeError {
     pub api_key: i16,
     pub api_version: i16,
@@ -65,7 +65,7 @@ pub fn decode_request(api_key: i16, api_version: i16, body: Bytes) -> Result<Req
     if rest.is_empty() {
         Ok(request)
     } else {
-        Err(invalid(api_key, api_version, format!("the decoder left {} bytes of the message", rest.len())))
+        Err(invalid(api_key, api_version, format!("{} bytes of the message were not decoded", rest.len())))
     }
 }
 
@@ -174,7 +174,7 @@ pub fn decode_response(api_key: i16, api_version: i16, mut bytes: Bytes) -> Resu
     if bytes.is_empty() {
         Ok((correlation_id, response))
     } else {
-        Err(invalid(api_key, api_version, format!("{} bytes follow the message", bytes.len())))
+        Err(invalid(api_key, api_version, format!("found {} extra bytes after the message", bytes.len())))
     }
 }
 

@@ -24,11 +24,11 @@ pub struct TopicName(String);
 pub enum InvalidTopicName {
     #[error("the topic name is empty")]
     Empty,
-    #[error("the topic name is {0} bytes long, longer than {MAX_TOPIC_NAME_LEN}")]
+    #[error("the topic name is {0} bytes long; the maximum is {MAX_TOPIC_NAME_LEN}")]
     TooLong(usize),
-    #[error("a topic cannot be called \".\" or \"..\"")]
+    #[error("the topic name must not be \".\" or \"..\"")]
     Dots,
-    #[error("the topic name has a character other than ASCII letters, digits, '.', '_' and '-'")]
+    #[error("the topic name may contain only ASCII letters, digits, '.', '_' and '-'")]
     Character,
 }
 

@@ -85,8 +85,10 @@ impl Authorizer {
     pub(super) fn tell_refusal(&self, session: &Session, api: &str, operation: Operation, resource: Resource<'_>) {
         let (peer, principal) = (session.peer, session.principal());
         if self.log_limit.allows(peer.ip()) {
-            warn!(target: "audit", %peer, %principal, api, ?operation, ?resource,
-                "not authorized (one such line per peer and minute)");
+            warn!(
+                target: "audit", %peer, %principal, api, ?operation, ?resource,
+                "authorization denied; check the principal's ACLs (logged at most once per minute per client address)"
+            );
         }
     }
 

@@ -81,7 +81,13 @@ impl Named<'_> {
             && (self.pattern_type == MATCH || is_known(PATTERN_TYPES, self.pattern_type))
             && is_known(OPERATIONS, self.operation)
             && is_known(PERMISSIONS, self.permission_type);
-        if are_known { Ok(()) } else { Err(Refusal::invalid_request("the filter has unknown elements")) }
+        if are_known {
+            Ok(())
+        } else {
+            Err(Refusal::invalid_request(
+                "the ACL filter has an unknown resource type, pattern type, operation or permission type",
+            ))
+        }
     }
 
     /// Whether the filter lets it pass (Kafka: `AclBindingFilter.matches`). The pattern type MATCH asks for all that are about

@@ -36,7 +36,7 @@ pub(super) async fn handle(
     for entry in &request.entries {
         let result = match Alteration::new(entry) {
             Ok(alteration) if seen.contains(&alteration.entity) => {
-                Err(Refusal::invalid_request("the entity is named twice".to_owned()))
+                Err(Refusal::invalid_request("the quota entity appears more than once in the request".to_owned()))
             }
             Ok(alteration) => {
                 let altered = alter(ctx, &alteration, request.validate_only).await;
@@ -85,7 +85,7 @@ async fn alter(ctx: &RequestContext, alteration: &Alteration, validate_only: boo
     let altered = ctx.shared.store.catalog.alter_client_quota(entity, set, remove).await;
     altered.map_err(|error| Refusal::from_store(ctx, &error))?;
     let (peer, principal) = (ctx.session.peer, ctx.session.principal());
-    info!(?entity, ?set, ?remove, %peer, %principal, "quotas changed");
+    info!(?entity, ?set, ?remove, %peer, %principal, "client quotas changed");
     Ok(())
 }
 
@@ -95,20 +95,30 @@ impl Alteration {
         for part in &entry.entity {
             let (kind, name) = (part.entity_type.as_str(), part.entity_name.as_ref().map(StrBytes::as_str));
             if kind == "ip" {
-                return Err(Refusal::invalid_request("connections are not limited by address".to_owned()));
+                return Err(Refusal::invalid_request(
+                    "quotas for entity type ip are not supported; use --max-connections-per-ip to limit connections \
+                     per address"
+                        .to_owned(),
+                ));
             }
             if !["user", "client-id"].contains(&kind) {
-                return Err(Refusal::invalid_request(format!("unhandled client quota entity type: {kind}")));
+                return Err(Refusal::invalid_request(format!(
+                    "unsupported quota entity type {kind}; use user or client-id"
+                )));
             }
             if name == Some("") {
-                return Err(Refusal::invalid_request(format!("empty {kind} not supported")));
+                return Err(Refusal::invalid_request(format!("the {kind} name of a quota entity must not be empty")));
             }
             if entity.insert(kind.to_owned(), name.map(str::to_owned)).is_some() {
-                return Err(Refusal::invalid_request(format!("entity type {kind} is named twice")));
+                return Err(Refusal::invalid_request(format!(
+                    "entity type {kind} appears more than once in the quota entity"
+                )));
             }
         }
         if entity.is_empty() {
-            return Err(Refusal::invalid_request("invalid empty client quota entity".to_owned()));
+            return Err(Refusal::invalid_request(
+                "the quota entity is empty; specify a user, a client-id or both".to_owned(),
+            ));
         }
         let mut alteration = Self { entity, set: BTreeMap::new(), remove: Vec::new() };
         for op in &entry.ops {
@@ -120,7 +130,7 @@ impl Alteration {
     fn add(&mut self, op: &OpData) -> Result<(), Refusal> {
         let name = op.key.as_str();
         if self.set.contains_key(name) || self.remove.iter().any(|removed| removed == name) {
-            return Err(Refusal::invalid_request(format!("quota {name} is named twice")));
+            return Err(Refusal::invalid_request(format!("quota {name} appears more than once for the same entity")));
         }
         if op.remove {
             self.remove.push(name.to_owned());
@@ -128,13 +138,15 @@ impl Alteration {
         }
         let Some(quota) = Quota::ALL.into_iter().find(|quota| quota.name == name) else {
             let known = Quota::ALL.map(|quota| quota.name).join(", ");
-            return Err(Refusal::invalid_request(format!("quota {name} is not one that is seen to: {known}")));
+            return Err(Refusal::invalid_request(format!(
+                "quota {name} is not supported; the supported quotas are {known}"
+            )));
         };
         if !op.value.is_finite() || op.value <= 0.0 {
             return Err(Refusal::invalid_request(format!("quota {name} must be greater than 0")));
         }
         if quota.is_integral && op.value.fract() != 0.0 {
-            return Err(Refusal::invalid_request(format!("{name} cannot be a fractional value")));
+            return Err(Refusal::invalid_request(format!("quota {name} must be an integer")));
         }
         self.set.insert(name.to_owned(), op.value);
         Ok(())

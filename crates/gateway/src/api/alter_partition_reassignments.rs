@@ -24,7 +24,7 @@ use crate::{
     resolve::Resolved,
 };
 
-const STAYS: &str = "the partition has one replica, and stays on the broker that Metadata names";
+const STAYS: &str = "partition reassignment is not supported; the only valid replica is the partition's current leader";
 
 pub(super) async fn handle(
     ctx: &RequestContext,

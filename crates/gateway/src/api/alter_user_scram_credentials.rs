@@ -61,7 +61,7 @@ pub(super) async fn handle(
     security.change_scram_credentials(&changes).await?;
     for ScramChange { user, mechanism, credential } in &changes {
         let (peer, principal, is_set) = (ctx.session.peer, ctx.session.principal(), credential.is_some());
-        info!(target: "audit", user, mechanism, is_set, %peer, %principal, "password changed");
+        info!(target: "audit", user, mechanism, is_set, %peer, %principal, "SCRAM credential changed");
     }
     let results = results.into_iter().map(|(user, change)| {
         let (code, message) = Refusal::told(change.map(drop));

@@ -42,7 +42,7 @@ pub(super) async fn handle(
         let result = match counts.remove(asked.name.as_str()) {
             None => continue, // the first of its name has answered for it
             Some(1) => add(ctx, asked, topic, request.validate_only).await,
-            Some(_) => Err(Refusal::new(ErrorCode::InvalidRequest, "duplicate topic name")),
+            Some(_) => Err(Refusal::new(ErrorCode::InvalidRequest, "duplicate topic name in the request")),
         };
         results.push(told(asked, result));
     }
@@ -79,24 +79,29 @@ async fn add(
     }
     let grown = ctx.shared.store.catalog.grow_topic(&topic.name, asked.count).await;
     if grown.map_err(|error| Refusal::from_store(ctx, &error))?.is_none() {
-        let message = format!("the topic has {} partitions already, or is gone", asked.count);
+        let message = format!("topic {} already has at least {} partitions, or was deleted", topic.name, asked.count);
         return Err(Refusal::new(ErrorCode::InvalidPartitions, message));
     }
     let (peer, principal, before) = (ctx.session.peer, ctx.session.principal(), topic.partition_count);
-    info!(topic = topic.name, before, partitions = asked.count, %peer, %principal, "topic has grown");
+    info!(topic = topic.name, before, partitions = asked.count, %peer, %principal, "partition count increased");
     Ok(())
 }
 
 fn check(asked: &CreatePartitionsTopic, present: i32) -> Result<(), Refusal> {
     let added = asked.count.saturating_sub(present);
     if added <= 0 {
-        let message = format!("the topic has {present} partitions; {} would not be an increase", asked.count);
+        let message = format!(
+            "topic {} already has {present} partitions; the requested count of {} is not an increase",
+            asked.name.as_str(),
+            asked.count
+        );
         return Err(Refusal::new(ErrorCode::InvalidPartitions, message));
     }
     check_maximum(asked.count)?;
     let Some(assignments) = &asked.assignments else { return Ok(()) };
     if usize::try_from(added) != Ok(assignments.len()) {
-        let message = format!("{added} partitions are added, and {} are assigned", assignments.len());
+        let message =
+            format!("the request adds {added} partitions but has replica assignments for {}", assignments.len());
         return Err(Refusal::new(ErrorCode::InvalidReplicaAssignment, message));
     }
     check_brokers(&assignments.iter().map(|assignment| assignment.broker_ids.as_slice()).collect::<Vec<_>>())

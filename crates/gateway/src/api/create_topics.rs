@@ -63,7 +63,7 @@ pub(super) async fn handle(
         let result = match counts.remove(topic.name.as_str()) {
             None => continue, // the first of its name has answered for it
             Some(1) => create(ctx, version, topic, name, request.validate_only, &brokers).await,
-            Some(_) => Err(Refusal::new(ErrorCode::InvalidRequest, "duplicate topic name")),
+            Some(_) => Err(Refusal::new(ErrorCode::InvalidRequest, "duplicate topic name in the request")),
         };
         results.push(result.unwrap_or_else(|refusal| refused(topic, refusal)));
     }
@@ -191,13 +191,14 @@ fn partition_count(topic: &CreatableTopic, default: i32) -> Result<i32, Refusal>
 /// (Kafka: `ReplicationControlManager.createTopic`).
 fn assigned_partitions(topic: &CreatableTopic) -> Result<i32, Refusal> {
     if topic.num_partitions != -1 || topic.replication_factor != -1 {
-        let message = "partitions and replication factor must be -1 when replicas are assigned";
+        let message =
+            "the number of partitions and the replication factor must be -1 when a replica assignment is given";
         return Err(Refusal::new(ErrorCode::InvalidRequest, message));
     }
     let mut indexes: Vec<i32> = topic.assignments.iter().map(|assignment| assignment.partition_index).collect();
     indexes.sort_unstable();
     if !indexes.iter().zip(0..).all(|(index, expected)| *index == expected) {
-        let message = "partitions of the assignment must be numbered from 0 without a gap";
+        let message = "the partitions in a replica assignment must be numbered consecutively from 0";
         return Err(Refusal::new(ErrorCode::InvalidReplicaAssignment, message));
     }
     let brokers: Vec<_> = topic.assignments.iter().map(|assignment| assignment.broker_ids.as_slice()).collect();

@@ -91,19 +91,32 @@ impl<'r> Filter<'r> {
         for component in &request.components {
             let kind = component.entity_type.as_str();
             if kind.is_empty() || by_type.contains_key(kind) {
-                return refuse(ErrorCode::InvalidRequest, format!("entity type {kind:?} is empty or named twice"));
+                return refuse(
+                    ErrorCode::InvalidRequest,
+                    format!("entity type {kind:?} is empty or appears more than once in the filter"),
+                );
             }
             if !["user", "client-id", "ip"].contains(&kind) {
-                return refuse(ErrorCode::UnsupportedVersion, format!("unsupported entity type {kind}"));
+                return refuse(
+                    ErrorCode::UnsupportedVersion,
+                    format!("unsupported quota entity type {kind}; use user, client-id or ip"),
+                );
             }
             let Some(wanted) = Match::new(component) else {
-                let reason = format!("match type {} and the match for {kind} contradict", component.match_type);
+                let reason = format!(
+                    "invalid filter for {kind} with match type {}: type 0 (exact) requires a name, and types 1 \
+                     (default) and 2 (any) must not have one",
+                    component.match_type
+                );
                 return refuse(ErrorCode::InvalidRequest, reason);
             };
             by_type.insert(kind, wanted);
         }
         if by_type.contains_key("ip") && by_type.len() > 1 {
-            return refuse(ErrorCode::InvalidRequest, "ip cannot be combined with user or client-id".to_owned());
+            return refuse(
+                ErrorCode::InvalidRequest,
+                "entity type ip cannot be combined with user or client-id".to_owned(),
+            );
         }
         Ok(Self { by_type, strict: request.strict })
     }

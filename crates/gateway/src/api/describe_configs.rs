@@ -53,7 +53,8 @@ pub(super) async fn handle(
         let topic = topic(resource).and_then(|_| topics.next());
         let set = named(resource).and_then(|_| set.next()).unwrap_or_default();
         if !seen.insert((resource.resource_type, name)) {
-            results.push(failed(resource, Refusal::invalid_request("the resource is named twice")));
+            results
+                .push(failed(resource, Refusal::invalid_request("the resource appears more than once in the request")));
             continue;
         }
         let described = |entries| described(version, request, resource, entries);
@@ -71,11 +72,13 @@ pub(super) async fn handle(
             }),
             Kind::BROKER => broker_entries(ctx, name, &brokers).map(described),
             Kind::GROUP | Kind::CLIENT_METRICS if name.is_empty() => {
-                Err(Refusal::invalid_request("the name must not be empty"))
+                Err(Refusal::invalid_request("the resource name must not be empty"))
             }
             Kind::GROUP => Ok(described(config_resource::group_entries(&set))),
             Kind::CLIENT_METRICS => Ok(described(config_resource::client_metrics_entries(&set))),
-            other => Err(Refusal::invalid_request(format!("resource type {other} has no configurations here"))),
+            other => Err(Refusal::invalid_request(format!(
+                "resource type {other} is not supported; use a topic, broker, group or client metrics resource"
+            ))),
         };
         results.push(match configs {
             Ok(configs) => DescribeConfigsResult::default()

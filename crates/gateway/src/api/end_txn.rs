@@ -41,7 +41,7 @@ pub(super) async fn handle(
         }
         Ok(_) => Ok(EndTxnResponse::default()),
         Err(error @ TransactionError::Refused(_)) if version < ABORTABLE => {
-            tracing::warn!(transactional_id = request.transactional_id.as_str(), %error, "a commit has failed");
+            tracing::warn!(transactional_id = request.transactional_id.as_str(), %error, "transaction commit failed");
             Ok(error_response(version, request, ErrorCode::InvalidTxnState))
         }
         Err(error) => Ok(error_response(version, request, transaction_code(ctx, version >= FENCED, &error))),

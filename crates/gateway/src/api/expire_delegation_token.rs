@@ -24,7 +24,7 @@ pub(super) async fn handle(
     };
     ctx.shared.store.security.set_delegation_token_expiry(&token.token_id, expires).await?;
     let (peer, principal, token_id) = (ctx.session.peer, ctx.session.principal(), token.token_id);
-    info!(target: "audit", %peer, %principal, token_id, "delegation token expires");
+    info!(target: "audit", %peer, %principal, token_id, "delegation token expiry changed");
     Ok(ExpireDelegationTokenResponse::default().with_expiry_timestamp_ms(expires.unwrap_or(now)))
 }
 

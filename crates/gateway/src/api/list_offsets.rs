@@ -123,7 +123,7 @@ async fn answer(
         Ok(None) => failed(asked, ErrorCode::None),
         Err(Failure::Code(code)) => failed(asked, code),
         Err(Failure::Store(error)) => {
-            tracing::debug!(%error, ?key, "offset look-up failed");
+            tracing::debug!(%error, ?key, "offset lookup failed");
             failed(asked, ctx.store_code(&error))
         }
     }

@@ -94,7 +94,8 @@ async fn rewind_truncated(
                 ?partition,
                 requested,
                 stored,
-                "lowered a committed offset to the end of its leader epoch"
+                "lowered a committed offset to the end of its leader epoch; the later records of that epoch were lost \
+                 in a PostgreSQL restore or failover"
             );
             new.offset = end;
         }

@@ -93,7 +93,7 @@ pub(super) async fn accept(ctx: RequestContext, version: i16, request: ProduceRe
             return Reply::Respond(ResponseKind::Produce(response));
         }
         let failed = response.responses.iter().flat_map(|t| &t.partition_responses).any(|p| p.error_code != 0);
-        if failed { Reply::Disconnect("a produce request with acks=0 failed") } else { Reply::Silent }
+        if failed { Reply::Disconnect("a Produce request with acks=0 failed") } else { Reply::Silent }
     }
     .boxed()
 }
@@ -145,7 +145,7 @@ fn answer(response: ProduceResponse) -> BoxFuture<'static, Reply> {
 
 fn refuse(acks: i16, request: &ProduceRequest, code: ErrorCode) -> BoxFuture<'static, Reply> {
     if acks == 0 {
-        return futures::future::ready(Reply::Disconnect("a produce request with acks=0 was refused")).boxed();
+        return futures::future::ready(Reply::Disconnect("a Produce request with acks=0 was rejected")).boxed();
     }
     answer(error_response(request, code))
 }
@@ -255,7 +255,8 @@ fn check_for_topic(batch: &ProducedBatch, version: i16, config: &TopicConfig, no
 }
 
 const NO_KEY: &str = "Compacted topic cannot accept message without key";
-const BAD_TIME: &str = "Timestamp is outside of message.timestamp.before.max.ms and message.timestamp.after.max.ms";
+const BAD_TIME: &str =
+    "Timestamp is outside the range allowed by message.timestamp.before.max.ms and message.timestamp.after.max.ms";
 const TOO_MANY_HEADERS: &str = "Record has more headers than a PostgreSQL jsonb value can hold";
 /// A jsonb array holds 256 MiB, and an empty header takes 20 bytes. Checked before gigabytes of JSON are built.
 const MAX_HEADERS: usize = (1 << 28) / 20;

@@ -49,7 +49,7 @@ pub(super) async fn handle(
 fn reason(update: &FeatureUpdateKey) -> Option<String> {
     match FEATURES.iter().find(|(name, _)| *name == update.feature.as_str()) {
         Some((_, level)) if *level == update.max_version_level => None,
-        Some((_, level)) => Some(format!("It is always {level} here.")),
+        Some((_, level)) => Some(format!("The gateway supports only version {level}.")),
         None => Some("This broker does not support this feature.".to_owned()),
     }
 }

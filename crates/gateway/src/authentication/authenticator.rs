@@ -115,8 +115,10 @@ impl Authenticator {
             session.login.refuse();
             let (peer, listener, mechanism) = (session.peer, session.listener.name.as_str(), mechanism.name());
             if self.log_limit.allows(peer.ip()) {
-                warn!(target: "audit", %peer, listener, mechanism, %error,
-                    "login refused (one such line per peer and minute)");
+                warn!(
+                    target: "audit", %peer, listener, mechanism, %error,
+                    "authentication failed (logged at most once per minute per client address)"
+                );
             }
             sleep(REFUSAL_DELAY).await;
         }
@@ -132,7 +134,7 @@ impl Authenticator {
         if is_first {
             let (peer, listener, mechanism) = (session.peer, session.listener.name.as_str(), mechanism.name());
             let Identity { user, has_delegation_token, .. } = identity;
-            info!(target: "audit", %peer, listener, mechanism, user, has_delegation_token, "logged in");
+            info!(target: "audit", %peer, listener, mechanism, user, has_delegation_token, "authentication succeeded");
         }
     }
 }

@@ -26,7 +26,7 @@ pub(crate) enum LoginError {
     /// In words for the client, which do not tell whether there is such a user.
     #[error("{0}")]
     Refused(String),
-    #[error("a token without a handshake")]
+    #[error("received a SASL token without a preceding SaslHandshake request")]
     NoHandshake,
     /// Nothing is known of the client: it may try again.
     #[error(transparent)]

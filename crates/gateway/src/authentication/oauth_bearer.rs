@@ -34,23 +34,26 @@ impl OauthBearer {
     }
 
     pub(super) async fn check(&self, message: &[u8]) -> Result<Step, LoginError> {
-        let (authorization_id, token) = parse(message).ok_or_else(|| refused("no bearer token"))?;
+        let (authorization_id, token) =
+            parse(message).ok_or_else(|| refused("the SASL message is malformed or has no bearer token"))?;
         let claims = &match &self.keys {
             Some(keys) => {
                 let token = Token::parse(token).map_err(refused)?;
                 if !keys.verify(&token).await.map_err(LoginError::Unavailable)? {
-                    return Err(refused("the token's signature is invalid or made with an unknown key"));
+                    return Err(refused("the token's signature is invalid or its signing key is unknown"));
                 }
                 claims::check_signed(&token.claims, &self.config).map_err(refused)?;
                 token.claims
             }
             None if self.config.sasl_oauthbearer_unsecured => token::unverified_claims(token).map_err(refused)?,
-            None => return Err(refused("there are no keys to judge the token by")),
+            None => return Err(refused("no keys are configured to verify the token's signature")),
         };
         let lifetime = claims::lifetime(claims, &self.config).map_err(refused)?;
         claims::check_scope(claims, &self.config).map_err(refused)?;
         let user = claims.get(&self.config.sasl_oauthbearer_sub_claim).and_then(Value::as_str);
-        let user = user.filter(|user| !user.is_empty()).ok_or_else(|| refused("the token names no user"))?;
+        let user = user
+            .filter(|user| !user.is_empty())
+            .ok_or_else(|| refused("the token's subject claim is missing, empty or not a string"))?;
         if !authorization_id.is_empty() && authorization_id != user {
             return Err(refused(
                 "Client requested an authorization id that is different from the token's principal name",

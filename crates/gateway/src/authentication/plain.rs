@@ -13,10 +13,10 @@ pub(super) async fn check(security: &Security, passwords: PasswordsOf, token: &[
     let refused = |words: &str| Err(LoginError::Refused(words.to_owned()));
     let parts: Vec<_> = token.split(|byte| *byte == 0).map(std::str::from_utf8).collect();
     let [Ok(authorization_id), Ok(user), Ok(password)] = parts[..] else {
-        return refused("Invalid SASL/PLAIN response: expected an authorization id, a user and a password");
+        return refused("Invalid SASL/PLAIN response: expected an authorization ID, a username and a password");
     };
     if user.is_empty() || password.is_empty() {
-        return refused("Authentication failed: user or password not specified");
+        return refused("Authentication failed: username or password not specified");
     }
     if !authorization_id.is_empty() && authorization_id != user {
         return refused("Authentication failed: Client requested an authorization id that is different from username");

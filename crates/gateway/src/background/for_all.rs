@@ -22,7 +22,7 @@ const SLOT: i32 = 0;
 
 pub(super) const FOR_ALL: [Periodic<Shared>; 9] = [
     Periodic {
-        name: "look after the time partitions",
+        name: "maintain the time partitions",
         // A look costs little, and without a time partition for now nothing can be written.
         period: |_| Duration::from_secs(60),
         turn: slot_is_owned,
@@ -30,7 +30,7 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 9] = [
         run: |shared| Box::pin(keep_time_partitions(shared)),
     },
     Periodic {
-        name: "write the sequence ledger",
+        name: "checkpoint the log end offsets",
         // Far less than the shortest retention, an hour.
         period: |_| Duration::from_secs(300),
         turn: slot_is_owned,
@@ -38,7 +38,7 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 9] = [
         run: |shared| Box::pin(async move { shared.store.log.update_ledger().await.map(|_| Next::InTime) }),
     },
     Periodic {
-        name: "remove partition leases that ended",
+        name: "remove expired partition leases",
         period: |_| Duration::from_secs(600),
         turn: slot_is_owned,
         wake: never,
@@ -47,14 +47,14 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 9] = [
         },
     },
     Periodic {
-        name: "abort transactions whose time is up",
+        name: "abort timed-out transactions",
         period: |shared| Duration::from_millis(shared.config.transactions.transaction_abort_interval_ms),
         turn: slot_is_owned,
         wake: never,
         run: |shared| Box::pin(end_old_transactions(shared)),
     },
     Periodic {
-        name: "apply the retention of topics",
+        name: "apply topic retention",
         period: |shared| Duration::from_millis(shared.config.maintenance.log_retention_check_interval_ms),
         turn: slot_is_owned,
         wake: never,
@@ -69,7 +69,7 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 9] = [
         run: |shared| Box::pin(forget_deleted_topics(shared)),
     },
     Periodic {
-        name: "look for abandoned groups",
+        name: "check for abandoned consumer groups",
         period: |_| Duration::from_secs(3_600),
         turn: slot_is_owned,
         wake: never,
@@ -125,7 +125,7 @@ async fn forget_deleted_topics(shared: Arc<Shared>) -> Result<Next, StoreError> 
     }
     let rows = shared.store.retention.forget_deleted_topics().await?;
     if rows > 0 {
-        info!(rows, "records of deleted topics removed");
+        info!(rows, "removed the records of deleted topics");
     }
     Ok(Next::InTime)
 }
@@ -133,7 +133,14 @@ async fn forget_deleted_topics(shared: Arc<Shared>) -> Result<Next, StoreError> 
 async fn look_for_abandoned(shared: Arc<Shared>) -> Result<Next, StoreError> {
     for Abandoned { group, topic, silent_for } in shared.store.retention.look_for_abandoned().await? {
         let unregistered = shared.store.config().retention.unregister_abandoned_groups;
-        warn!(group, topic, silent_s = silent_for.as_secs(), unregistered, "a registered group is gone without a word");
+        warn!(
+            group,
+            topic,
+            silent_s = silent_for.as_secs(),
+            unregistered,
+            "a registered consumer group appears to be abandoned; it holds back aggressive retention until it is \
+             unregistered (see --unregister-abandoned-groups)"
+        );
     }
     Ok(Next::InTime)
 }

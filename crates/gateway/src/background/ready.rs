@@ -33,7 +33,7 @@ async fn prepare_schema(shared: &Shared) -> Result<(), StoreError> {
     }
     let report = shared.store.schema.migrate().await?;
     if !report.applied.is_empty() {
-        info!(scripts = report.applied.join(", "), "schema brought up to date");
+        info!(scripts = report.applied.join(", "), "applied schema migrations");
     }
     for drift in &report.drift.repaired {
         warn!(drift = drift.description, statement = drift.repair, "repaired schema drift");
@@ -44,13 +44,13 @@ async fn prepare_schema(shared: &Shared) -> Result<(), StoreError> {
 
 fn warn_about_drift(found: &[Drift]) {
     for drift in found {
-        warn!(drift = drift.description, "found schema drift; run migrate as the object's owner");
+        warn!(drift = drift.description, "found schema drift; run `pgqueue-gateway migrate` as the object's owner");
     }
 }
 
 /// The same until it has worked.
 pub(super) const PREPARATION: Periodic<Shared> = Periodic {
-    name: "bring the schema up to date",
+    name: "prepare the database",
     // Halved, it bounds the pause between attempts: each takes locks that other clients of the tables wait for.
     period: |_| Duration::from_secs(60),
     turn: always,
@@ -88,7 +88,7 @@ pub(super) async fn look_at_schema(shared: Arc<Shared>) -> Result<Next, StoreErr
 
 pub(super) async fn advance_sequences(shared: &Shared) -> Result<(), StoreError> {
     for sequence in shared.store.recovery.advance_sequences().await? {
-        warn!(sequence, "advanced a sequence that was behind the ids in its table");
+        warn!(sequence, "advanced a sequence that was behind the highest ID in its table");
     }
     Ok(())
 }

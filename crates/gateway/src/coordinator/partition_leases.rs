@@ -83,7 +83,10 @@ impl Coordinator {
     pub(super) async fn release_leases(&self, group_id: &str, slot: SlotLease) {
         let released = self.store.groups.release_partitions(group_id, slot);
         if let Err(error) = self.membership.within_lease(released).await {
-            debug!(group = group_id, %error, "leases were not released; they run out by themselves");
+            debug!(
+                group = group_id, %error,
+                "cannot release the group's partition leases; they remain until they expire"
+            );
         }
     }
 

@@ -30,7 +30,10 @@ impl Coordinator {
     async fn save(&self, locked: &LockedGroup, save: &StoredGroup) -> Result<(), GroupError> {
         let group_id = &locked.group.id;
         let failed = |error: &dyn std::fmt::Display| {
-            warn!(group = group_id, generation = save.generation(), %error, "a group's generation was not stored");
+            warn!(
+                group = group_id, generation = save.generation(), %error,
+                "cannot save the consumer group's state; waiting members receive a retriable error"
+            );
             GroupError::CoordinatorNotAvailable
         };
         let state = save.to_json().map_err(|error| failed(&error))?.into_bytes();

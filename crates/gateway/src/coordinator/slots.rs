@@ -61,13 +61,18 @@ impl Coordinator {
                     groups.entry(owned.number_of(&row.group_id)).or_default().insert(row.group_id, entry);
                 }
                 // Members join again; the offsets are not in it.
-                Err(error) => error!(group = row.group_id, error, "a stored group cannot be read; it starts anew"),
+                Err(error) => error!(
+                    group = row.group_id,
+                    error,
+                    "cannot read the consumer group's stored state; its members must rejoin, and its committed \
+                     offsets are unaffected"
+                ),
             }
         }
         for lease in new {
             self.serve(SlotGroups::new(lease, groups.remove(&lease.slot).unwrap_or_default()));
         }
-        info!(slots = numbers.len(), groups = count, "coordinating");
+        info!(slots = numbers.len(), groups = count, "acquired coordinator slots");
         Ok(())
     }
 
@@ -101,7 +106,7 @@ impl Coordinator {
         }
         close(self.stop_serving(|lease| surplus.contains(&lease.slot))).await;
         let released = self.membership.release(surplus).await?;
-        info!(slots = released, "gave up coordinator slots for another gateway");
+        info!(slots = released, "released coordinator slots to another gateway");
         Ok(())
     }
 

@@ -28,7 +28,8 @@ impl Coordinator {
                 partition = stuck.partition.partition_id,
                 offset = stuck.offset.get(),
                 distance = stuck.distance,
-                "STUCK_AHEAD: a committed offset is past the end of the log"
+                "STUCK_AHEAD: a committed offset is past the log end offset, so the group may skip records; reset it \
+                 with `kafka-consumer-groups --reset-offsets`"
             );
         }
         *last = found;

@@ -32,8 +32,9 @@ impl Membership {
             if is_over && self.cut_off.send_if_modified(|cut_off| !std::mem::replace(cut_off, true)) {
                 warn!(
                     slots = lost.len(),
-                    "cut off from Postgres: the lease on the coordinator slots is over and other gateways may have \
-                     them; no Kafka connections until it is renewed"
+                    "the coordinator lease expired, so other gateways may take over this gateway's groups; rejecting \
+                     Kafka connections until it is renewed (check the connection to PostgreSQL and \
+                     --coordinator-lease-ms)"
                 );
             }
             !lost.is_empty()
@@ -65,7 +66,7 @@ impl Membership {
     ) -> Result<T, StoreError> {
         tokio::select! {
             done = work => done,
-            () = self.cut_off() => Err(StoreError::Unavailable("the lease on the coordinator slots is over".to_owned())),
+            () = self.cut_off() => Err(StoreError::Unavailable("the coordinator lease expired".to_owned())),
         }
     }
 }

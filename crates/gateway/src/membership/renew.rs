@@ -31,14 +31,14 @@ impl Membership {
         self.tell_other_listeners(&nodes);
         let is_alone = nodes.iter().all(|node| node.instance == self.node.instance);
         if Instant::now() >= lease_end || !was_cut_off && self.fence_if_due() {
-            return Err(StoreError::Unavailable("the lease was over before it was renewed".to_owned()));
+            return Err(StoreError::Unavailable("the coordinator lease expired before it could be renewed".to_owned()));
         }
         let owned = slots.of(self.node.instance).map(|lease| (lease.slot, lease)).collect();
         let lease_end = (!is_alone).then_some(lease_end);
         self.tenure.send_modify(|tenure| {
             *tenure = Tenure { slots: Some(Arc::new(slots)), owned, nodes, in_conflict, lease_end };
             if self.cut_off.send_if_modified(std::mem::take) {
-                info!("the lease on the coordinator slots is renewed; serving again");
+                info!("coordinator lease renewed; accepting Kafka connections again");
             }
         });
         Ok(())
@@ -57,8 +57,8 @@ impl Membership {
                 node_id = node.node_id,
                 ?theirs,
                 ?ours,
-                "another gateway has listeners of other names: clients hear \
-                only of gateways that have the listener by which they came"
+                "another gateway has different listener names, and clients discover only gateways that have the \
+                 listener they connected to; use the same names in --listen on every gateway"
             );
         }
     }
@@ -68,14 +68,15 @@ impl Membership {
             let lease_ms = self.lease.as_millis() as u64;
             return info!(
                 lease_ms,
-                "a former process of this gateway was killed; its groups follow when its lease is over"
+                "a previous process with this node ID and address did not shut down cleanly; its consumer groups are \
+                 unavailable until its coordinator lease expires"
             );
         }
         warn!(
             node_id = other.node_id,
             host = other.host,
             port = other.port,
-            "another gateway has this node id; give each gateway its own --node-id"
+            "another gateway is using this node ID; give each gateway a unique --node-id"
         );
     }
 }

@@ -75,7 +75,7 @@ async fn read(connection: &Connection, input: impl AsyncRead + Unpin, queue: mps
     let end = tokio::select! {
         end = Requests::new(connection, input).read(queue) => end,
         () = connection.activity.idle_for(idle) => End::Idle,
-        () = no_login(&connection.session) => End::Refused(format!("no login within {LOGIN_TIME:?}")),
+        () = no_login(&connection.session) => End::Refused(format!("authentication timed out after {LOGIN_TIME:?}")),
         () = shared.shutdown.draining() => End::Draining,
         () = shared.membership.cut_off() => End::CutOff,
         () = connection.stop.cancelled() => End::Gone,
@@ -98,7 +98,10 @@ fn report(Connection { session, shared, .. }: &Connection, end: End) {
     let software = session.software().map(field::display);
     match end {
         End::Refused(reason) if shared.log_limit.allows(session.peer.ip()) => {
-            warn!(peer = %session.peer, software, reason, "closing connection (one such line per peer and minute)");
+            warn!(
+                peer = %session.peer, software, reason,
+                "closing connection (logged at most once per minute per client address)"
+            );
         }
         End::Refused(reason) => debug!(peer = %session.peer, software, reason, "closing connection"),
         End::Idle => debug!(peer = %session.peer, software, "closing idle connection"),

@@ -53,7 +53,7 @@ pub(crate) async fn run(socket: TcpListener, listener: Arc<Listener>, shared: Ar
             Ok((stream, _)) => accepting.take(stream),
             Err(error) => {
                 if accepting.may_report() {
-                    warn!(%error, "cannot accept connections");
+                    warn!(%error, "cannot accept connections; retrying");
                 }
                 sleep(ACCEPT_PAUSE).await;
             }
@@ -104,7 +104,10 @@ impl Accepting {
         if !self.may_report() {
             return;
         }
-        warn!(%peer, limit, refused = self.refused, "connection limit reached: refusing new connections");
+        warn!(
+            %peer, limit, refused = self.refused,
+            "connection limit reached; rejecting new connections (close unused connections or raise {limit})"
+        );
         self.refused = 0;
     }
 
@@ -140,7 +143,10 @@ async fn serve(stream: TcpStream, session: Session, shared: Arc<Shared>) {
         Err(reason) => {
             let peer = session.peer;
             if shared.log_limit.allows(peer.ip()) {
-                warn!(%peer, listener = session.listener.name, reason, "closing connection (one such line per peer and minute)");
+                warn!(
+                    %peer, listener = session.listener.name, reason,
+                    "closing connection (logged at most once per minute per client address)"
+                );
             }
         }
     }

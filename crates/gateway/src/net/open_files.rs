@@ -16,7 +16,10 @@ const FILES_PER_POSTGRES: u64 = 3;
 
 /// The limit leaves nothing for Kafka clients.
 #[derive(Debug, thiserror::Error)]
-#[error("the limit of open files is {limit}, and {needed} are needed beside Kafka connections: raise it (ulimit -n)")]
+#[error(
+    "the open file limit of {limit} is too low: the gateway needs {needed} file descriptors plus one per Kafka \
+     connection; raise the limit (ulimit -n)"
+)]
 pub struct TooFewOpenFiles {
     limit: u64,
     needed: u64,
@@ -40,7 +43,8 @@ pub(crate) fn kafka_connections(kafka: u32, postgres: u32) -> Result<u32, TooFew
             max_connections = kafka,
             possible = fitting,
             open_files = limit,
-            "the limit of open files allows fewer Kafka connections than --max-connections; raise it to {wanted} (ulimit -n)"
+            "the open file limit allows fewer Kafka connections than --max-connections; raise the limit to {wanted} \
+             (ulimit -n)"
         );
     }
     Ok(fitting)
@@ -68,6 +72,6 @@ mod tests {
         assert_eq!(kafka_connections(10, 16).unwrap(), 10);
         let few = kafka_connections(1, u32::MAX).unwrap_err().to_string();
         let needed = (u64::from(u32::MAX) + MORE_POSTGRES) * FILES_PER_POSTGRES + OTHERS;
-        assert!(few.contains(&format!("{needed} are needed")), "{few}");
+        assert!(few.contains(&format!("needs {needed} file descriptors")), "{few}");
     }
 }

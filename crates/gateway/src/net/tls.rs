@@ -34,7 +34,7 @@ const HANDSHAKE_TIME: Duration = Duration::from_secs(10);
 /// What the files of certificates lack.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
-    #[error("cannot read {path}: {error}")]
+    #[error("cannot read TLS file {path}: {error}")]
     File { path: PathBuf, error: io::Error },
     #[error("--ssl-keystore-location: {0}")]
     KeyStore(String),
@@ -88,8 +88,10 @@ impl Tls {
         let read = self.read_again();
         let was_troubled = self.is_troubled.swap(read.is_err(), Ordering::Relaxed);
         match read {
-            Ok(true) => info!("certificates read again"),
-            Err(error) if !was_troubled => warn!(%error, "certificates stay as they were"),
+            Ok(true) => info!("TLS certificates reloaded"),
+            Err(error) if !was_troubled => {
+                warn!(%error, "cannot reload the TLS certificates; the previous certificates remain in use")
+            }
             Ok(false) | Err(_) => {}
         }
     }
@@ -117,14 +119,16 @@ impl Tls {
         let present = self.present();
         let acceptor = if asks_for_certificate { &present.by_certificate } else { &present.plain };
         let accepted = timeout(HANDSHAKE_TIME, acceptor.accept(stream)).await;
-        let stream = accepted.map_err(|_| "no TLS handshake in time".to_owned())?.map_err(|error| told(&error))?;
+        let stream = accepted.map_err(|_| "TLS handshake timed out".to_owned())?.map_err(|error| told(&error))?;
         let certificates = stream.get_ref().1.peer_certificates().unwrap_or_default();
         let user = match certificates.first() {
             None => None,
             Some(certificate) => {
-                let name = subject(certificate).ok_or("a client certificate without a readable name")?;
+                let name = subject(certificate).ok_or("cannot parse the subject name of the client certificate")?;
                 let user = self.config.ssl_principal_mapping_rules.user(&name);
-                Some(user.ok_or_else(|| format!("no rule of --ssl-principal-mapping-rules matches {name:?}"))?)
+                Some(user.ok_or_else(|| {
+                    format!("no rule in --ssl-principal-mapping-rules matches the certificate subject {name:?}")
+                })?)
             }
         };
         Ok((stream, user))
@@ -139,9 +143,12 @@ fn told(error: &io::Error) -> String {
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
     match inner {
         Some(rustls::Error::InvalidMessage(_)) => {
-            format!("{error} (this does not look like TLS, which the port speaks)")
+            format!(
+                "TLS handshake failed: {error} (this does not look like TLS, which the listener requires; check the \
+                 client's security.protocol or URL scheme)"
+            )
         }
-        _ => format!("TLS: {error}"),
+        _ => format!("TLS handshake failed: {error}"),
     }
 }
 
@@ -169,10 +176,10 @@ impl Present {
         let lacks = |what: &dyn std::fmt::Display| TlsError::KeyStore(what.to_string());
         let certificates = certificates(&files.key_store).map_err(|error| lacks(&error))?;
         if certificates.is_empty() {
-            return Err(lacks(&"no certificate in PEM form"));
+            return Err(lacks(&"no certificate found in PEM format (JKS and PKCS #12 are not supported)"));
         }
         let key = PrivateKeyDer::from_pem_slice(&files.key_store)
-            .map_err(|error| lacks(&format_args!("no private key in PEM form without a password: {error}")))?;
+            .map_err(|error| lacks(&format_args!("no unencrypted private key found in PEM format: {error}")))?;
         let provider = Arc::new(ring::default_provider());
         let versions: Vec<&SupportedProtocolVersion> = config.ssl_enabled_protocols.iter().map(version).collect();
         let builder = || {
@@ -217,7 +224,7 @@ fn verifier(
     let revoked = CertificateRevocationListDer::pem_slice_iter(&files.revoked).collect::<Result<Vec<_>, _>>();
     let revoked = revoked.map_err(|error| TlsError::Crl(error.to_string()))?;
     if revoked.len() < config.ssl_crl_location.len() {
-        return Err(TlsError::Crl("a file without a list in PEM form".to_owned()));
+        return Err(TlsError::Crl("each file must contain a certificate revocation list in PEM format".to_owned()));
     }
     // A certificate of an authority without a list counts.
     let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), Arc::clone(provider))

@@ -156,7 +156,7 @@ fn unsnappy_block(block: &[u8], out: &mut Vec<u8>, limit: usize) -> io::Result<b
     }
     // The densest element is a copy of 64 bytes in 3, so a larger claim is a lie.
     if length / 64 > block.len() / 3 + 1 {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, "snappy block claims an impossible length"));
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "snappy block declares an invalid uncompressed length"));
     }
     out.resize(start + length, 0);
     snap::raw::Decoder::new().decompress(block, &mut out[start..])?;

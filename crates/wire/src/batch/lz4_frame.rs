@@ -79,7 +79,7 @@ fn frame<'a>(input: &'a [u8], out: &mut Vec<u8>, limit: usize) -> Result<Option<
         }
         let block = take(&mut input, (header & !UNCOMPRESSED) as usize)?;
         if block.len() > descriptor.max_block {
-            return Err("block is larger than the frame allows");
+            return Err("block exceeds the frame's maximum block size");
         }
         if descriptor.block_checksums && little_endian(&mut input)? != XxHash32::oneshot(0, block) {
             return Err("block checksum does not match");
@@ -160,7 +160,7 @@ fn append_block(
             Ok(true)
         }
         Err(DecompressError::OutputTooSmall { .. }) if room == allowed => Ok(false),
-        Err(DecompressError::OutputTooSmall { .. }) => Err("block becomes larger than the frame allows"),
+        Err(DecompressError::OutputTooSmall { .. }) => Err("decompressed block exceeds the frame's maximum block size"),
         Err(_) => Err("malformed block"),
     }
 }
@@ -181,7 +181,7 @@ fn little_endian(input: &mut &[u8]) -> Result<u32, &'static str> {
     take_array(input).map(|bytes| u32::from_le_bytes(*bytes))
 }
 
-const CUT_SHORT: &str = "lz4 frame is cut short";
+const CUT_SHORT: &str = "lz4 frame is truncated";
 
 #[cfg(test)]
 mod tests {

@@ -107,17 +107,17 @@ impl<'a> Records<'a> {
 
     #[inline]
     fn read(&mut self) -> Result<Record<'a>, &'static str> {
-        let length = self.cursor.varint().ok_or("no length")?;
+        let length = self.cursor.varint().ok_or("missing or invalid length")?;
         let length = usize::try_from(length).map_err(|_| "negative length")?;
-        let mut body = Cursor::new(self.cursor.take(length).ok_or("longer than the batch")?);
+        let mut body = Cursor::new(self.cursor.take(length).ok_or("length extends past the end of the batch")?);
 
         // No record attribute is defined; Kafka ignores them too.
-        body.u8().ok_or("no attributes")?;
-        let timestamp_delta = body.varlong().ok_or("no timestamp")?;
-        let offset_delta = body.varint().ok_or("no offset")?;
-        let key = body.nullable_bytes().ok_or("key longer than the record")?;
-        let value = body.nullable_bytes().ok_or("value longer than the record")?;
-        let count = body.varint().ok_or("no header count")?;
+        body.u8().ok_or("missing attributes")?;
+        let timestamp_delta = body.varlong().ok_or("missing or invalid timestamp delta")?;
+        let offset_delta = body.varint().ok_or("missing or invalid offset delta")?;
+        let key = body.nullable_bytes().ok_or("invalid key length")?;
+        let value = body.nullable_bytes().ok_or("invalid value length")?;
+        let count = body.varint().ok_or("missing or invalid header count")?;
         let count = usize::try_from(count).map_err(|_| "negative header count")?;
         let headers = Headers { count, bytes: body.rest() };
         for _ in 0..count {
@@ -125,7 +125,7 @@ impl<'a> Records<'a> {
             read_header(&mut body).ok_or("malformed header")?;
         }
         if !body.is_empty() {
-            return Err("longer than its fields");
+            return Err("extra bytes after the last field");
         }
         Ok(Record { offset_delta, timestamp_delta, key, value, headers })
     }

@@ -3,11 +3,11 @@ use thiserror::Error;
 /// Why bytes do not have the shape of their message; the text names the field in Kafka's schema.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum Malformed {
-    #[error("the bytes end before {0} does")]
+    #[error("the message is truncated at {0}")]
     TooShort(&'static str),
-    #[error("{0} has an impossible length or value")]
+    #[error("invalid length or value for {0}")]
     Invalid(&'static str),
-    #[error("{0} has more elements than one request may hold")]
+    #[error("too many elements in {0} for one request")]
     TooLarge(&'static str),
 }
 

@@ -192,21 +192,21 @@ fn malformed_records() {
         BatchError::MalformedRecord { index: 0, reason } => reason,
         other => panic!("{other}"),
     };
-    assert_eq!(reason(b"\xff"), "no length");
+    assert_eq!(reason(b"\xff"), "missing or invalid length");
     assert_eq!(reason(b"\x01"), "negative length");
-    assert_eq!(reason(b"\x0e\0\0\0\x01\x01\0"), "longer than the batch");
-    assert_eq!(reason(b"\0\0\0\0\0\0"), "no attributes");
-    assert_eq!(reason(b"\x02\0"), "no timestamp");
-    assert_eq!(reason(b"\x04\0\0"), "no offset");
-    assert_eq!(reason(b"\x06\0\0\0"), "key longer than the record");
-    assert_eq!(reason(b"\x0c\0\0\0\x08\x01\0"), "key longer than the record");
-    assert_eq!(reason(b"\x0c\0\0\0\x01\x08\0"), "value longer than the record");
-    assert_eq!(reason(b"\x0a\0\0\0\x01\x01"), "no header count");
+    assert_eq!(reason(b"\x0e\0\0\0\x01\x01\0"), "length extends past the end of the batch");
+    assert_eq!(reason(b"\0\0\0\0\0\0"), "missing attributes");
+    assert_eq!(reason(b"\x02\0"), "missing or invalid timestamp delta");
+    assert_eq!(reason(b"\x04\0\0"), "missing or invalid offset delta");
+    assert_eq!(reason(b"\x06\0\0\0"), "invalid key length");
+    assert_eq!(reason(b"\x0c\0\0\0\x08\x01\0"), "invalid key length");
+    assert_eq!(reason(b"\x0c\0\0\0\x01\x08\0"), "invalid value length");
+    assert_eq!(reason(b"\x0a\0\0\0\x01\x01"), "missing or invalid header count");
     assert_eq!(reason(b"\x0c\0\0\0\x01\x01\x01"), "negative header count");
     assert_eq!(reason(b"\x0c\0\0\0\x01\x01\x02"), "malformed header");
     assert_eq!(reason(b"\x12\0\0\0\x01\x01\xfe\xff\xff\x0f"), "malformed header");
     assert_eq!(reason(b"\x10\0\0\0\x01\x01\x02\x01\x01"), "malformed header", "a header key cannot be null");
-    assert_eq!(reason(b"\x0e\0\0\0\x01\x01\0\0"), "longer than its fields");
+    assert_eq!(reason(b"\x0e\0\0\0\x01\x01\0\0"), "extra bytes after the last field");
     assert_eq!(reason(b"\x0c\0\0\x02\x01\x01\0"), "offset is not consecutive");
     assert_eq!(reason(b"\x0c\0\0\x01\x01\x01\0"), "offset is not consecutive");
 

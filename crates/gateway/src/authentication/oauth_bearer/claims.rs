@@ -30,7 +30,7 @@ pub(super) fn check_signed(claims: &Claims, config: &OauthBearerConfig) -> Resul
     ] {
         let is_expected = |value: &str| expected.iter().any(|one| one == value || one.trim() == value);
         if !expected.is_empty() && !strings(claims, name).any(is_expected) {
-            return Err(format!("the token's {name} claim does not name the expected {meaning}"));
+            return Err(format!("the token's {name} claim does not match the expected {meaning}"));
         }
     }
     Ok(())

@@ -76,9 +76,14 @@ impl Keys {
         let read = spawn_blocking(move || read(&url)).await.unwrap_or_else(|error| Err(error.to_string()));
         let set = match (read, known) {
             (Ok(set), _) => Arc::new(set),
-            (Err(error), None) => return Err(format!("cannot read the keys of tokens: {error}")),
+            (Err(error), None) => {
+                return Err(format!("cannot load the JWKS from --sasl-oauthbearer-jwks-endpoint-url: {error}"));
+            }
             (Err(error), Some(known)) => {
-                warn!(url = &*self.url, error, "cannot read the keys of tokens again; those from before stay");
+                warn!(
+                    url = &*self.url,
+                    error, "cannot refresh the JWKS; tokens are verified with the previously loaded keys"
+                );
                 known.set
             }
         };

@@ -76,7 +76,10 @@ impl Key {
 }
 
 fn bytes(jwk: &Value, name: &str) -> Result<Vec<u8>, String> {
-    jwk[name].as_str().and_then(decode_base64).ok_or_else(|| format!("{name} is missing or not Base64"))
+    jwk[name]
+        .as_str()
+        .and_then(decode_base64)
+        .ok_or_else(|| format!("key parameter {name} is missing or not valid Base64"))
 }
 
 /// Without leading zeros: Java's `BigInteger.toByteArray` adds one as a sign.
@@ -89,7 +92,8 @@ fn point(jwk: &Value, size: usize) -> Result<Vec<u8>, String> {
     let mut point = vec![4];
     for name in ["x", "y"] {
         let coordinate = integer(jwk, name)?;
-        let padding = size.checked_sub(coordinate.len()).ok_or_else(|| format!("{name} is too long for the curve"))?;
+        let padding =
+            size.checked_sub(coordinate.len()).ok_or_else(|| format!("coordinate {name} is too long for the curve"))?;
         point.extend(std::iter::repeat_n(0, padding).chain(coordinate));
     }
     Ok(point)

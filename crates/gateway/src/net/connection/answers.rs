@@ -81,7 +81,7 @@ impl<'c, W: AsyncWrite + Unpin> Answers<'c, W> {
                         drop(memory);
                     };
                     let accepted = api.is_two_phase().then(|| accepted.boxed());
-                    return Err(Ended { reason: "cut off from Postgres", accepted });
+                    return Err(Ended { reason: "the coordinator lease expired", accepted });
                 }
             };
             let error = reply.error();
@@ -101,7 +101,11 @@ impl<'c, W: AsyncWrite + Unpin> Answers<'c, W> {
                 Reply::Disconnect(reason) => return Err(reason.into()),
             };
             let frame = wire::encode_response(api.key, version, correlation_id, &response).map_err(|error| {
-                error!(api = api.name, version, %error, "a response does not fit its version; this is a bug");
+                error!(
+                    api = api.name, version, %error,
+                    "cannot encode the response in the requested API version; \
+                     closing the connection (this is a bug in the gateway)"
+                );
                 "response could not be encoded"
             })?;
             drop(response);
@@ -109,7 +113,7 @@ impl<'c, W: AsyncWrite + Unpin> Answers<'c, W> {
             self.write_frame(frame).await?;
             // The read half goes on when `answered` is dropped.
             if self.connection.session.login.is_refused() {
-                return Err("the login was refused".into());
+                return Err("authentication failed".into());
             }
             drop((memory, span, answered));
         }
@@ -120,14 +124,14 @@ impl<'c, W: AsyncWrite + Unpin> Answers<'c, W> {
         while !frame.is_empty() {
             match timeout(WRITE_STALL, self.output.write_buf(&mut frame)).await {
                 Ok(Ok(written)) if written > 0 => self.connection.activity.touch(),
-                Ok(_) => return Err("the client went away"),
-                Err(_) => return Err("the client does not read its answers"),
+                Ok(_) => return Err("the client disconnected"),
+                Err(_) => return Err("timed out waiting for the client to read a response"),
             }
         }
         // TLS keeps back what the socket did not take.
         match timeout(WRITE_STALL, self.output.flush()).await {
-            Ok(flushed) => flushed.map_err(|_| "the client went away"),
-            Err(_) => Err("the client does not read its answers"),
+            Ok(flushed) => flushed.map_err(|_| "the client disconnected"),
+            Err(_) => Err("timed out waiting for the client to read a response"),
         }
     }
 }

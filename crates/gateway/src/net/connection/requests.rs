@@ -96,13 +96,17 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
         let frame = FrameHead::parse(&head).map_err(|error| stranger(&head, &error))?;
         let size = limits.check(&frame).map_err(|error| stranger(&head, &error))?;
         let Some(api) = api::find(frame.api_key) else {
-            return Err(stranger(&head, &format!("unknown api key {}", frame.api_key)));
+            return Err(stranger(&head, &format!("unsupported API key {}", frame.api_key)));
         };
         if api.kind != Kind::Session && (!is_known || session.login.is_expired()) {
-            return Err(End::Refused(format!("{} without a login that is valid", api.name)));
+            return Err(End::Refused(format!(
+                "{} request from a client that has not authenticated or whose SASL session has expired; check the \
+                 client's security.protocol and SASL settings",
+                api.name
+            )));
         }
         if api.kind != Kind::Session && !shared.authorizer.is_ready() {
-            return Err(End::Refused("the ACLs are not known yet".to_owned()));
+            return Err(End::Refused("the gateway has not loaded the ACLs from PostgreSQL yet".to_owned()));
         }
         let is_produce = api.key == ApiKey::Produce as i16;
         let mut arriving = match is_known {
@@ -126,7 +130,7 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
         let reply = async move {
             match shared.authenticator.answer(&session, &token).await {
                 Ok(answer) => Reply::Token(answer.token.into()),
-                Err(_) => Reply::Disconnect("the login was refused"),
+                Err(_) => Reply::Disconnect("authentication failed"),
             }
         };
         Ok(Pending {
@@ -157,7 +161,7 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
                 Ok(Ok(read)) if read > 0 => {}
                 Ok(_) => return Err(End::Gone),
                 Err(_) => {
-                    let reason = format!("a request of {size} bytes comes too slowly: {} are there", body.len());
+                    let reason = format!("timed out reading a request: received {} of {size} bytes", body.len());
                     return Err(End::Refused(reason));
                 }
             }
@@ -196,7 +200,7 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
         };
         if !api.serves(version) {
             if api.key != ApiKey::ApiVersions as i16 {
-                return Err(refuse(&"this version is not served"));
+                return Err(refuse(&"unsupported API version"));
             }
             // KIP-511: the body of an unknown version is not parsed, the answer is a v0 one.
             let reply = Reply::Respond(api_versions::unsupported_version(api));
@@ -214,7 +218,7 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
         };
         match Usage::of(&mut usage, api::dispatch(ctx, version, request).instrument(span.clone())).await {
             Some(reply) => Ok(pending(version, span::within(&span, reply), usage, answer, span)),
-            None => Err(refuse(&"this request is not served")),
+            None => Err(refuse(&"unsupported request")),
         }
     }
 }
@@ -222,9 +226,9 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
 /// Names the usual strangers; their bytes otherwise read as a senseless frame length.
 fn stranger(head: &[u8; 8], error: &dyn Display) -> End {
     let hint = match head {
-        [0x16, 0x03, ..] => " (this looks like TLS, and the listener has none)",
+        [0x16, 0x03, ..] => " (this looks like TLS on a plaintext listener; check the client's security.protocol)",
         [b'G' | b'P' | b'H' | b'D' | b'O' | b'C', b'A'..=b'Z', b'A'..=b'Z' | b' ', ..] => {
-            " (this looks like HTTP; the HTTP port is another one)"
+            " (this looks like HTTP on a Kafka listener; use the --http-listen address)"
         }
         _ => "",
     };
