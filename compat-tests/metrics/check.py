@@ -93,7 +93,7 @@ def prometheus(folder, target):
         deadline = time.monotonic() + SECONDS
         while not answers(f"http://{address}/-/ready"):
             if process.poll() is not None or time.monotonic() > deadline:
-                raise Failed(f"Prometheus does not start, see {log}")
+                raise Failed(f"Prometheus did not start; see {log}")
             time.sleep(0.1)
         yield f"http://{address}"
     finally:
@@ -116,9 +116,9 @@ class Checks:
         self.passed, self.failures = 0, []
 
     def all(self):
-        self.check("the text of the metrics", self.text)
-        self.check("the alerts", lambda: promtool("check", "rules", ALERTS))
-        self.check("the tests of the alerts", lambda: promtool("test", "rules", HERE / "alerts.test.yaml"))
+        self.check("metrics format", self.text)
+        self.check("alert rules", lambda: promtool("check", "rules", ALERTS))
+        self.check("alert rule tests", lambda: promtool("test", "rules", HERE / "alerts.test.yaml"))
         alerts = [(rule["name"], rule["query"]) for group in self.ask("rules")["groups"] for rule in group["rules"]]
         for name, expression in alerts:
             self.check(f"alert {name}", lambda e=expression: self.expression(e, needs_data=False))

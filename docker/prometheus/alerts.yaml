@@ -1,6 +1,6 @@
-# Alerts on the metrics of the gateways (GET /metrics on --http-listen). Each description says what to do.
+# Prometheus alerting rules for pgqueue-gateway. See docs/monitoring.md.
 #
-# The scrape job is called pgqueue-gateway, one for each database; its targets are all the gateways of that database.
+# Use one scrape job per database, with all of its gateways as targets. GatewayDown expects the job name pgqueue-gateway.
 # compat-tests/metrics tests every expression.
 groups:
   - name: pgqueue-gateway
@@ -10,20 +10,21 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "Gateway {{ $labels.instance }} is down"
           description: >-
-            Its clients go on with the other gateways, if there are any. See whether the process runs, and what it said
-            last in its log; start it again.
+            Prometheus cannot scrape the gateway. If it has stopped, its clients fail over to the other gateways, if
+            any. Check the scrape error, the process and the end of its log, and restart it if necessary.
 
       - alert: GatewayNotReady
         expr: pgqueue_gateway_ready == 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} runs but cannot serve Kafka requests"
+          summary: "Gateway {{ $labels.instance }} is not ready"
           description: >-
-            GET /health/ready says why. Mostly Postgres is away, is read-only after a failover, or refuses the user. The
-            gateway goes on by itself when that is over; a restart does not help.
+            The gateway is running but cannot serve Kafka requests. GET /health/ready returns the reason. Usually
+            PostgreSQL is unavailable, is read-only after a failover, or rejects the gateway's credentials. The gateway
+            recovers without a restart once the database is fixed.
 
       - alert: ConsumerStuck
         expr: >-
@@ -32,10 +33,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.consumergroup }} does not get on in {{ $labels.topic }}/{{ $labels.partition }}"
+          summary: "Group {{ $labels.consumergroup }} is stuck on {{ $labels.topic }}/{{ $labels.partition }}"
           description: >-
-            Records wait and nothing was committed for a quarter of an hour. See whether the consumers of the group run
-            (kafka-consumer-groups --describe --members), and what their logs say of the record at the committed offset.
+            Records are waiting, and the committed offset has not changed for 15 minutes. Check that the group has
+            members (kafka-consumer-groups --describe --group GROUP --members), and search their logs for errors about
+            the record at the committed offset. See "Consumer lag" in docs/monitoring.md.
 
       - alert: GroupHoldsRecords
         expr: >-
@@ -44,31 +46,34 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.consumergroup }} has left records of {{ $labels.topic }}/{{ $labels.partition }} for a day"
+          summary: "Group {{ $labels.consumergroup }} has not consumed {{ $labels.topic }}/{{ $labels.partition }} for a day"
           description: >-
-            A retention that waits for consumers keeps these records, and one that does not takes them from the group.
-            Start its consumers again. If nobody needs the group any more, delete it (kafka-consumer-groups --delete).
+            Records are waiting, and the committed offset has not changed for a day. The group holds back aggressive
+            retention, and time or size limits can delete the records before it reads them. Restart its consumers, or
+            delete the group if it is obsolete (kafka-consumer-groups --delete --group GROUP).
 
       - alert: GroupPastTheEnd
         expr: kafka_consumergroup_ahead > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.consumergroup }} waits for records of {{ $labels.topic }}/{{ $labels.partition }} that are not there"
+          summary: "Group {{ $labels.consumergroup }} is past the log end of {{ $labels.topic }}/{{ $labels.partition }}"
           description: >-
-            Its committed offset is {{ $value }} records past the end, as after a restored backup. Stop its consumers and
-            set the offset back (kafka-consumer-groups --reset-offsets).
+            The committed offset exceeds the log end offset by {{ $value }}, typically after a restore or failover. The
+            group can skip new records. Stop its consumers and reset the offset (kafka-consumer-groups --reset-offsets).
+            See docs/backup.md.
 
       - alert: NoTimePartitionAhead
         expr: min by (job) (pgqueue_gateway_time_partitions_ahead) < 1
         for: 30m
         labels: {severity: critical}
         annotations:
-          summary: "The present time partition of message is the last one"
+          summary: "The message table has no future time partition"
           description: >-
-            When it ends, nothing can be written. The gateway makes new ones every ten minutes; its log says why it cannot
-            ("look after the time partitions"): mostly a lock that somebody holds on the table, or missing rights. Where
-            pg_partman makes them, run its maintenance.
+            Writes will fail when the current time partition ends, unless the table has a default partition. The gateway
+            tries to create partitions every minute; search the gateway logs for "time partition" to find the error. The
+            usual causes are a lock on the table and missing privileges. If pg_partman manages the table, run its
+            maintenance.
 
       - alert: SnapshotHeld
         expr: >-
@@ -77,11 +82,12 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A {{ $labels.holder }} keeps VACUUM from removing dead rows"
+          summary: "A {{ $labels.holder }} prevents VACUUM from removing dead rows"
           description: >-
-            Tables grow and get slow until it ends. Of a session: find it in pg_stat_activity by the oldest backend_xmin
-            and end its transaction, or pg_terminate_backend(pid). Of a prepared_transaction (pg_prepared_xacts): COMMIT or
-            ROLLBACK PREPARED. Of a replication_slot (pg_replication_slots): bring its reader back, or drop the slot.
+            A snapshot is older than one hour or 10 million transactions. Tables bloat and queries slow down until it is
+            released. For a session, find the oldest backend_xmin in pg_stat_activity and end that transaction or call
+            pg_terminate_backend(pid). For a prepared transaction (pg_prepared_xacts), run COMMIT PREPARED or ROLLBACK
+            PREPARED. For a replication slot (pg_replication_slots), restart its consumer or drop the slot.
 
       - alert: PoolExhausted
         expr: >-
@@ -90,10 +96,11 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses all its connections for {{ $labels.pool }}"
+          summary: "The {{ $labels.pool }} connection pool of {{ $labels.instance }} is exhausted"
           description: >-
-            Requests wait for one, and fail after five seconds. See in pg_stat_activity what they do: if they wait for
-            locks, end who holds them; if all are busy, raise --db-max-connections, or start another gateway.
+            All PostgreSQL connections in the pool are in use. Requests wait up to five seconds for a connection and
+            then fail with a retriable error. Check pg_stat_activity. If the sessions are waiting for locks, end the
+            blocking transaction; otherwise increase --db-max-connections or add a gateway.
 
       - alert: TablesGrow
         expr: >-
@@ -103,8 +110,9 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "The tables are twice as large as yesterday: {{ $value | humanize1024 }}B"
+          summary: "The queue tables have more than doubled in a day, to {{ $value | humanize1024 }}B"
           description: >-
-            See which one grows (pgqueue_gateway_table_bytes) and whether its rows are dead (pgqueue_gateway_table_rows):
-            then something holds VACUUM up. If they are alive, records come in faster than retention removes them: look at
-            the topics' retention and at the free space of the disk.
+            The disk may fill up. Check its free space, and find the growing table with pgqueue_gateway_table_bytes. If
+            pgqueue_gateway_table_rows shows many dead rows, check autovacuum and long-running transactions. Otherwise
+            records arrive faster than retention deletes them: reduce retention.ms or retention.bytes, or add disk
+            space.
