@@ -1,5 +1,5 @@
 """Lines go from a file through the server into another one, by two workers of Kafka Connect, of which one is killed;
-records between the server and Apache Kafka, by MirrorMaker 2; and a topic with its group as docs/moving-from-kafka.md says:
+records between the server and Apache Kafka, by MirrorMaker 2; and a topic with its group as docs/migration.md says:
 `smoke.py BOOTSTRAP WORK`."""
 
 import contextlib
@@ -16,7 +16,7 @@ from runner.ports import free_port
 from worker import JAVA, SESSION, Worker, process, wait, write_properties
 
 REFERENCE = Path(__file__).parent.parent / "apache-kafka/server.sh"
-PAGE = Path(__file__).parent.parent.parent / "docs/moving-from-kafka.md"
+PAGE = Path(__file__).parent.parent.parent / "docs/migration.md"
 #: The scripts of Apache Kafka's bin directory that the page names.
 SCRIPTS = {
     "connect-mirror-maker.sh": "org.apache.kafka.connect.mirror.MirrorMaker",

@@ -37,7 +37,7 @@ def main(binary, *names):
         "systemd": systemd,
         "docker/compose.yaml runs": lambda: natively("stack.py", DOCKER / "compose.yaml"),
         "docker/kubernetes.yaml runs": lambda: natively("kubernetes.py", DOCKER / "kubernetes.yaml"),
-        "README": lambda: natively("stories.py", TOP / "README.md", "Docker and examples"),
+        "docs/installation.md": lambda: natively("stories.py", TOP / "docs/installation.md", "Docker"),
     }
     for page in sorted(EXAMPLES.glob("*/README.md")):
         beside = [HERE / "datahub" / "compose.yaml"] if page.parent.name == "drop-in-datahub" else []

@@ -18,6 +18,8 @@ SECONDS = 300
 
 def main(page, heading="", beside=None):
     page = Path(page)
+    # The manual's commands run in the repository root, an example's in its own directory.
+    directory = page.parent.parent if page.parent.name == "docs" else page.parent
     docker = HOME / "bin" / "docker"
     docker.parent.mkdir(exist_ok=True)
     docker.write_text(f'#!/bin/sh\nexec {sys.executable} {Path(__file__).with_name("docker.py")} "$@"\n')
@@ -33,7 +35,7 @@ def main(page, heading="", beside=None):
         sys.exit(f"{page} has no commands")
     for commands, expected in blocks:
         done = subprocess.run(
-            ["bash", "-euo", "pipefail", "-c", commands], cwd=page.parent, env=environment, stdin=subprocess.DEVNULL,
+            ["bash", "-euo", "pipefail", "-c", commands], cwd=directory, env=environment, stdin=subprocess.DEVNULL,
             capture_output=True, encoding="utf-8", timeout=SECONDS, check=False,
         )
         if done.returncode != 0:

@@ -1,4 +1,4 @@
-"""Debezium writes the changes of a table to the gateway that lives in the same Postgres, set up as docs/postgres.md says:
+"""Debezium writes the changes of a table to the gateway that lives in the same Postgres, set up as docs/debezium.md says:
 `changes.py BINARY WORK JARS`, with the jars of Kafka Connect."""
 
 import contextlib
@@ -14,7 +14,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 COMPAT = Path(__file__).resolve().parent.parent
-PAGE = COMPAT.parent / "docs/postgres.md"
+PAGE = COMPAT.parent / "docs/debezium.md"
 sys.path[:0] = [str(COMPAT), str(COMPAT / "connect")]
 
 from runner.gateway import Gateway, data_dir, url_of  # noqa: E402
@@ -165,7 +165,7 @@ class Page:
     """What an administrator is told to do."""
 
     def __init__(self):
-        section = re.search(r"^## Debezium\n(.*?)^## ", PAGE.read_text(encoding="utf-8"), re.S | re.M).group(1)
+        section = re.search(r"^## Setup\n(.*?)^## ", PAGE.read_text(encoding="utf-8"), re.S | re.M).group(1)
         self.logical, self.rights = re.findall(r"```sql\n(.*?)```", section, re.S)
         [self._curl] = re.findall(r"```sh\n(.*?)```", section, re.S)
 

@@ -17,7 +17,7 @@ from deliberate import ELSE, TOOLS
 from runner.client import Failed
 from runner.gateway import dev_gateway
 
-README = Path(__file__).resolve().parent.parent.parent / "README.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs/differences.md"
 #: Where the jars of each version are.
 VERSIONS = {"4.4": "jars"} if "CI" in os.environ else {"4.4": "jars", "3.9": "3.9/jars"}
 PATIENCE = 1200
@@ -108,17 +108,17 @@ def compare(kafka, gateway, used):
 
 
 def complaints(used):
-    """Of deliberate.py, and of the README's table, which is made from it."""
+    """Of deliberate.py, and of the table in docs/differences.md, which is generated from it."""
     rules = [*((tool, rule) for tool in TOOLS for rule in TOOLS[tool]), *((None, rule) for rule in ELSE)]
     for rule in (*TOOLS, *rules):
         if not used[rule]:
             yield f"deliberate.py: nothing calls or needs {rule}"
-    rows = [(f"`{tool}`", "; ".join(rules.values())) for tool, rules in TOOLS.items() if rules]
-    rows.append((", ".join(f"`{tool}`" for tool, rules in TOOLS.items() if not rules), "nothing"))
-    rows = [("Tool", "Other than with Apache Kafka"), ("---", "---"), *rows]
+    rows = [(f"`{tool}`", " ".join(rules.values())) for tool, rules in TOOLS.items() if rules]
+    rows.append((", ".join(f"`{tool}`" for tool, rules in TOOLS.items() if not rules), "None"))
+    rows = [("Tool", "Difference"), ("---", "---"), *rows]
     table = "".join(f"| {tool} | {other} |\n" for tool, other in rows)
-    if f"-->\n{table}<!-- /tools -->" not in README.read_text(encoding="utf-8"):
-        yield f"README.md: the table of tools is not\n{table}"
+    if f"-->\n{table}<!-- /tools -->" not in PAGE.read_text(encoding="utf-8"):
+        yield f"docs/differences.md: replace the table of tools with\n{table}"
 
 
 def main():

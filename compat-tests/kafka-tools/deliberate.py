@@ -1,31 +1,31 @@
 """Where Kafka's tools print something else for the gateway on purpose: patterns for "command: -line of Kafka" or
 "command: +line of the gateway", and why."""
 
-#: All tools that are compared, and what their users find otherwise: README.md has it as a table.
+#: The compared tools and their differences. docs/differences.md shows them as a table.
 TOOLS = {
     "kafka-acls": {},
-    "kafka-broker-api-versions": {r"[-+]\t\w+\(\d+\): ": "versions are those of the [table](#apis)"},
+    "kafka-broker-api-versions": {r"[-+]\t\w+\(\d+\): ": "Lists the [supported APIs](#supported-apis)."},
     "kafka-client-metrics": {},
-    "kafka-cluster": {r" unregister ": "`unregister` is refused: gateways that are gone are forgotten without it"},
+    "kafka-cluster": {r" unregister ": "`unregister` is rejected. Stopped gateways are removed automatically."},
     "kafka-configs": {
-        r"--broker-logger 1": "brokers have no loggers to be set",
-        r"(controller_mutation|connection_creation)_rate": "quotas on making topics and on new connections are refused",
+        r"--broker-logger 1": "Broker loggers cannot be configured.",
+        r"(controller_mutation|connection_creation)_rate": "Controller mutation and connection rate quotas are rejected.",
     },
     "kafka-console-consumer": {},
     "kafka-console-producer": {},
     "kafka-consumer-groups": {
-        r"\b(emptied|orphan)\b": "a group whose last offset was deleted is gone at once, not after minutes",
+        r"\b(emptied|orphan)\b": "An empty group is removed as soon as its last offset is deleted.",
     },
     "kafka-consumer-perf-test": {},
     "kafka-delete-records": {},
     "kafka-delegation-tokens": {},
     "kafka-e2e-latency": {},
-    "kafka-features": {r"": "the features are `metadata.version` 25 (4.0) and `transaction.version` 2, which stay so"},
-    "kafka-get-offsets": {r"--time -6: \+Skip getting offsets ": "nothing waits for an upload (`--time -6`)"},
+    "kafka-features": {r"": "The features are fixed at `metadata.version` 25 (4.0) and `transaction.version` 2."},
+    "kafka-get-offsets": {r"--time -6: \+Skip getting offsets ": "`--time -6` (earliest pending upload) is not supported."},
     "kafka-groups": {},
     "kafka-leader-election": {},
     "kafka-log-dirs": {},
-    "kafka-metadata-quorum": {r"": "the quorum is that of the gateways, without a log: its offsets are 0"},
+    "kafka-metadata-quorum": {r"": "Lists the gateways as voters. There is no metadata log, so all offsets are 0."},
     "kafka-producer-perf-test": {},
     "kafka-reassign-partitions": {},
     "kafka-share-groups": {},
