@@ -8,13 +8,13 @@ CI_CLIENTS := java-newest,franz-go,sarama,kafkajs
 # The table of request fields, from the jars of the Apache Kafka whose answers count as right.
 GENERATE := scripts/generate_shapes.py "$$(compat-tests/apache-kafka/server.sh jars)"/kafka-clients-*.jar
 
-TESTS := test-build test-rust test-runner test-lint test-clients test-datahub test-upgrade test-recovery test-metrics
+TESTS := test-build test-rust test-runner test-lint test-docs test-clients test-datahub test-upgrade test-recovery test-metrics
 # Maximum number of compatibility targets that run concurrently.
 JOBS := 1
 RUN_COMPAT := compat-tests/targets/run.py --gateway $(GATEWAY) --jobs $(JOBS)
 comma := ,
 
-.PHONY: dev lint test $(TESTS)
+.PHONY: dev docs lint test $(TESTS)
 .PHONY: compat compat-resume compat-report generate soak soak-loops soak-load bench bench-smoke profile setup-lint setup-test setup-compat
 
 dev: ## a private Postgres and the gateway on 127.0.0.1:9092
@@ -42,6 +42,11 @@ test-runner: setup-test ## the runner of the matrix itself
 
 test-lint: ## the checks of `make lint`
 	cd scripts/lint && python3 -m unittest
+
+test-docs: $(GATEWAY) ## generated tables are current; `make compat-docs` runs the manual's commands
+	scripts/generate_docs.py --check $(GATEWAY)
+	cd compat-tests/docs && python3 -m unittest
+	cd bench && python3 -m unittest test_report
 
 test-clients: $(if $(CI),setup-compat,setup-test) $(GATEWAY)
 	compat-tests/run.py --gateway $(GATEWAY) --clients $(CLIENTS)$(if $(CI),$(comma)$(CI_CLIENTS)) --quick
@@ -71,6 +76,11 @@ compat-report: ## writes docs/compatibility.md from the recorded results
 
 compat-%: setup-compat $(GATEWAY) ## one target or group of compat-tests/targets/catalog.py
 	$(RUN_COMPAT) $*
+
+docs: $(GATEWAY) ## regenerates the reference tables and benchmark figures in README.md and docs/
+	scripts/generate_docs.py $(GATEWAY)
+	bench/report.py
+	compat-tests/targets/report.py
 
 generate: setup-compat ## what is generated and committed: the table of request fields
 	$(GENERATE)
@@ -114,9 +124,12 @@ lint: setup-lint
 	cargo clippy --workspace --all-targets -- -D warnings
 	cargo deny check licenses bans sources
 	scripts/lint/citations.py
+	scripts/lint/links.py
+	scripts/lint/messages.py
 	scripts/lint/cycles.py
 	scripts/lint/linters.sh
 	compat-tests/targets/report.py --check
+	bench/report.py --check
 
 # Without optimisation it is built in half the time, and checks in three seconds all the same.
 setup-lint:

@@ -63,7 +63,7 @@ TARGETS = (
     on_default_gateway("apps", "faust-streaming", "Faust"),
     script("debezium", "Debezium on the gateway's own database", "debezium"),
     script("copied", "Kafka's transactional copier under `kill -9`", "kafka-tools", "copied"),
-    script("readme", "The commands in the README", "readme"),
+    script("docs", "The commands and client examples in the README and the manual", "docs", in_ci="all"),
     Target("pgbouncer", "Pooler tests on a PgBouncer that tracks prepared statements", "postgres/pgbouncer.sh"),
     Target("generated", "The generated table of request fields is current",
            '../scripts/generate_shapes.py "$(apache-kafka/server.sh jars)"/kafka-clients-*.jar --check', ("differential",), in_ci="all"),

@@ -50,10 +50,10 @@ class Reporting(unittest.TestCase):
         whole = {target.name: PASSED for target in TARGETS}
         self.assertIn(f"All {len(TARGETS)} targets ran on revision `aaa`,", report.page(whole))
         self.assertIn("No run is recorded", report.page({}))
-        self.assertIn("Partial run", report.page({"readme": PASSED}))
+        self.assertIn("Partial run", report.page({"docs": PASSED}))
         for change, expected in [({"revision": "bbb"}, "revisions `aaa`, `bbb`"), ({"shortened": True}, "Partial run (1 of"),
                                  ({"modified": True}, "`aaa` (modified)"), ({"failed": 3}, "3 failed**")]:
-            self.assertIn(expected, report.page({**whole, "readme": PASSED._replace(**change)}))
+            self.assertIn(expected, report.page({**whole, "docs": PASSED._replace(**change)}))
 
     def test_every_suite_has_a_target(self):
         commands = [target.command for target in TARGETS]

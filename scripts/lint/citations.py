@@ -19,7 +19,7 @@ _HEADING = re.compile(r"^#+ (Invariant \d+|[DB]\d+|\d+(?:\.\d+)*)\b", re.MULTILI
 # A comment may go on in the next line.
 _GAP = r"(?:[ ,]|\n\s*(?://[/!]?|--|#)?)*"
 _PAGE = re.compile(
-    rf"\b(storage|api|faults|layout|house)\.md\b"
+    rf"\b(storage|api|faults|layout|house|architecture)\.md\b"
     rf"(?:{_GAP}(?:(?P<invariants>Invariants?{_GAP}\d+(?:(?:,| and|{_GAP})*{_GAP}\d+)*)"
     rf"|section{_GAP}(?P<section>\d+)|(?P<rule>\d+\.\d+)))?"
 )
