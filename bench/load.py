@@ -90,6 +90,7 @@ class Sizes:
     window_seconds: int = 10
     latency_seconds: int = 15
     end_to_end_warm_up_seconds: int = 5
+    end_to_end_jvm_warm_up_seconds: int = 40
     end_to_end_seconds: int = 45
     end_to_end_flush_seconds: int = 5
     java_end_to_end_records: int = 1_000
@@ -112,6 +113,7 @@ class Sizes:
 QUICK = Sizes(
     wal_files=16, small_records=200_000, large_records=40_000, java_records=100_000, cold_records=200_000,
     transaction_records=50_000, producers=40, window_seconds=5, latency_seconds=5, end_to_end_warm_up_seconds=3, end_to_end_seconds=10, end_to_end_flush_seconds=3,
+    end_to_end_jvm_warm_up_seconds=5,
     java_end_to_end_records=200, tail_seconds=8, idle_consumers=100, idle_groups=10, idle_seconds=10,
     table_rows=1_000_000, table_records=100_000, seeks=100, memory_seconds=20, held_seconds=30,
     partitions=(1, 100), groups=(1, 20), growth_records=50_000, growth_idle_seconds=5)

@@ -17,6 +17,12 @@ def main():
     producer = Producer({"bootstrap.servers": bootstrap, "linger.ms": 5, **settings})
     if each:
         producer.init_transactions()
+        producer.begin_transaction()
+    # One unmeasured record, so that neither mode is timed while it connects and waits for metadata or a producer ID.
+    producer.produce(topic, bytes(size))
+    producer.flush()
+    if each:
+        producer.commit_transaction()
     value, started = bytes(size), time.monotonic()
     for first in range(0, records, each or records):
         if each:

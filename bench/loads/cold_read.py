@@ -16,7 +16,7 @@ class ColdRead(Load):
     batches_limit = 0.6
 
     def lanes(self, bench):
-        return ["gateway", "floor"] + (["batches", "kafka", "gateway, Java", "batches, Java", "kafka, Java"] if bench.kafka else [])
+        return ["gateway", "floor"] + (["batches", "kafka", "kafka-flush", "gateway, Java", "batches, Java", "kafka, Java"] if bench.kafka else [])
 
     @contextlib.contextmanager
     def prepared(self, bench):
@@ -24,7 +24,8 @@ class ColdRead(Load):
             with Gateway(bench, "cold_read") as gateway:
                 topics = {"gateway": self.fill(bench, gateway)}
                 if bench.kafka:
-                    topics |= {"batches": self.fill(bench, gateway, BATCHES), "kafka": self.fill(bench, bench.kafka)}
+                    topics |= {"batches": self.fill(bench, gateway, BATCHES), "kafka": self.fill(bench, bench.kafka),
+                               "kafka-flush": self.fill(bench, bench.kafka.flushing())}
             bench.postgres.psql("cold_read", "VACUUM ANALYZE")
             copy_out(bench, "cold_read", topics["gateway"])
             yield topics
@@ -40,7 +41,7 @@ class ColdRead(Load):
             bench.postgres.settle()
             return {"records_per_s": copy_out(bench, "cold_read", topics["gateway"]), "records": bench.sizes.cold_records}
         if lane.startswith("kafka"):
-            return self.read(bench, bench.kafka, topics["kafka"], lane)
+            return self.read(bench, bench.kafka, topics[lane.removesuffix(", Java")], lane)
         with Gateway(bench, "cold_read") as gateway:
             bench.postgres.settle()
             return self.read(bench, gateway, topics["batches" if lane.startswith("batches") else "gateway"], lane)

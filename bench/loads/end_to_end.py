@@ -8,6 +8,8 @@ that is less than the rate, records queue ever longer, and the latency tells how
 It has a shorter one, and the report says how many went through.
 """
 
+import contextlib
+
 from load import Load, Row, listed, milliseconds, thousands
 from peers import BATCHES, gateway_on_new_database
 
@@ -24,6 +26,16 @@ class EndToEnd(Load):
 
     def lanes(self, bench):
         return ["gateway", "batches"] + (["kafka", "kafka-flush"] if bench.kafka else [])
+
+    @contextlib.contextmanager
+    def prepared(self, bench):
+        """Runs the load against Kafka once, unmeasured, so that the JVM compiles its code for small requests.
+
+        The general warm-up sends only a few large requests. A cold broker builds a backlog that outlasts a round's own warm-up.
+        """
+        if bench.kafka:
+            bench.clients.end_to_end(bench.kafka.bootstrap, bench.kafka.topic(4), 100, RATE, 0, bench.sizes.end_to_end_jvm_warm_up_seconds)
+        yield None
 
     def measure(self, bench, lane, prepared):
         if not lane.startswith("kafka"):
