@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""What was tried for docs/performance.md: one choice each, its variants measured in turns, and the ratio to the first.
+"""Measures the variants of each design choice in docs/performance.md, and prints their ratios to the first variant.
 
     bench/experiments.py                                   # all but `binaries`
     bench/experiments.py --only indexes,plans
     bench/experiments.py --only binaries --other PATH      # --gateway beside another build of it
 
-`binaries` is for what only another build can have: take the line out or put it in, build it elsewhere, and compare.
+Use `binaries` for a variant that needs a code change: build it separately and pass it as --other.
 Run nothing else on the machine meanwhile.
 """
 
@@ -65,9 +65,9 @@ def main():
 def arguments():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--gateway", type=Path, default=ROOT / "target/release/pgqueue-gateway", help="the binary to measure")
-    parser.add_argument("--other", type=Path, help="another one, for `binaries`")
-    parser.add_argument("--only", help=f"these, with commas between: {', '.join(EXPERIMENTS)}")
-    parser.add_argument("--rounds", type=int, default=3, help="how often each variant has its turn (default 3)")
+    parser.add_argument("--other", type=Path, help="the second binary, for `binaries`")
+    parser.add_argument("--only", help=f"comma-separated experiments: {', '.join(EXPERIMENTS)}")
+    parser.add_argument("--rounds", type=int, default=3, help="number of rounds (default 3)")
     return parser.parse_args()
 
 

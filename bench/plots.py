@@ -6,16 +6,14 @@ import sys
 from pathlib import Path
 
 import matplotlib
+from report_tables import SYSTEMS, overloaded
 
 matplotlib.use("Agg")
 import matplotlib.pyplot as plt  # noqa: E402
 from matplotlib.ticker import FuncFormatter  # noqa: E402
 
 COLORS = {"gateway": "#1f5fbf", "floor": "#555555", "kafka": "#d9822b", "kafka-flush": "#b23b3b", "batches": "#2b8a57"}
-NAMES = {"gateway": "gateway", "floor": "COPY BINARY (floor)", "kafka": "Apache Kafka", "kafka-flush": "Apache Kafka, flush.messages=1",
-         "batches": "gateway, topic stored as batches"}
-#: Of 1,000 records a second.
-KEPT_UP = 500
+NAMES = {**SYSTEMS, "floor": "PostgreSQL, COPY of rows"}
 THOUSANDS = FuncFormatter(lambda value, _: f"{value:,.0f}")
 
 
@@ -37,18 +35,17 @@ def main():
 
 
 def throughput(results):
-    """Each round of each server, twice a second."""
     figure, axes = plt.subplots()
     lanes = results["produce-100"]["lanes"]
-    for lane in ("gateway", "kafka", "kafka-flush"):
-        for number, measured in enumerate(lanes.get(lane, [])):
-            axes.plot(*zip(*measured["course"]), color=COLORS[lane], alpha=0.8, linewidth=1.6, marker="o", markersize=3,
-                      label=None if number else NAMES[lane])
-    floor = statistics.median(measured["records_per_s"] for measured in lanes["floor"])
-    axes.axhline(floor, color=COLORS["floor"], linestyle="--", label=NAMES["floor"])
-    axes.set(xlabel="seconds", ylabel="records/s", xlim=(0, None), ylim=(0, None), title="One producer, 100 B, acks=all, 4 partitions: acknowledged records")
-    axes.yaxis.set_major_formatter(THOUSANDS)
-    axes.legend()
+    for lane, name in NAMES.items():
+        rates = [measured["records_per_s"] for measured in lanes.get(lane, [])]
+        if rates:
+            axes.barh(name, statistics.median(rates), color=COLORS[lane], height=0.6)
+            axes.plot(rates, [name] * len(rates), "o", color="black", markerfacecolor="white", markersize=4)
+    axes.invert_yaxis()
+    axes.set(xlabel="Records/s (bar: median; dots: individual rounds)", title="Produce throughput, one producer, 100-byte records")
+    axes.xaxis.set_major_formatter(THOUSANDS)
+    axes.locator_params(axis="x", nbins=6)
     return figure
 
 
@@ -56,9 +53,9 @@ def latency(results):
     figure, axes = plt.subplots()
     for lane, rounds in results["end-to-end"]["lanes"].items():
         rate = statistics.median(measured["sent_per_s"] for measured in rounds)
-        if rate < KEPT_UP:
+        if overloaded(results["end-to-end"], lane):
             # How long its queue grew is no latency.
-            axes.plot([], [], color=COLORS[lane], label=f"{NAMES[lane]}: {rate:,.0f} records/s at most")
+            axes.plot([], [], color=COLORS[lane], label=f"{NAMES[lane]}: overloaded at {rate:,.0f} records/s (not shown)")
             continue
         shares = rounds[0]["percentiles"]
         medians = [statistics.median(measured["at_percentile_ms"][at] for measured in rounds) for at in range(len(shares))]
@@ -67,10 +64,10 @@ def latency(results):
         axes.plot(*zip(*places), color=COLORS[lane], marker="o", markersize=3, label=NAMES[lane])
     axes.set_xscale("log")
     axes.set_yscale("log")
-    axes.set_xticks([1, 2, 10, 100, 1000], ["0", "50 %", "90 %", "99 %", "99.9 %"])
+    axes.set_xticks([1, 2, 10, 100, 1000], ["min", "p50", "p90", "p99", "p99.9"])
     axes.minorticks_off()
     axes.yaxis.set_major_formatter(FuncFormatter(lambda value, _: f"{value:g}"))
-    axes.set(xlabel="share of the records", ylabel="milliseconds, at most", title="From the call to produce to a group's consumer having the record, 1,000 records/s")
+    axes.set(xlabel="Percentile", ylabel="Latency (ms)", title="End-to-end latency at up to 1,000 records/s")
     axes.legend()
     return figure
 
@@ -79,9 +76,9 @@ def table_size(results):
     figure, axes = plt.subplots()
     stages = results["many-rows"]["extra"]["by_rows"]
     rows = [stage["rows"] / 1e6 for stage in stages]
-    for name, label, color in (("produced_per_s", "producing", "#1f5fbf"), ("consumed_per_s", "reading at the tail", "#2b8a57")):
+    for name, label, color in (("produced_per_s", "Produce", "#1f5fbf"), ("consumed_per_s", "Consume", "#2b8a57")):
         axes.plot(rows, [stage[name] for stage in stages], marker="o", color=color, label=label)
-    axes.set(xlabel="million rows in the table before", ylabel="records/s", ylim=(0, None), title="Throughput by the size of the message table, 14 time partitions")
+    axes.set(xlabel="Existing rows (millions)", ylabel="Records/s", ylim=(0, None), title="Throughput by message table size, 14 time partitions")
     axes.yaxis.set_major_formatter(THOUSANDS)
     axes.legend()
     return figure
@@ -98,14 +95,14 @@ def growth(results):
             above.set_axis_off()
             below.set_axis_off()
             continue
-        for name, label, color in (("produced_per_s", "producing beside them", "#1f5fbf"), ("consumed_per_s", "reading beside them", "#2b8a57"),
-                                   ("spread_per_s", "producing to 1,000 of them at most", "#8a5bb5")):
+        for name, label, color in (("produced_per_s", "Produce", "#1f5fbf"), ("consumed_per_s", "Consume", "#2b8a57"),
+                                   ("spread_per_s", "Produce to a watched topic", "#8a5bb5")):
             if name in lanes[sizes[0]][0]:
                 above.plot(places, [median(lanes[size], name) for size in sizes], marker="o", color=color, label=label)
-        for name, label, color in (("cpu_percent", "% of a core", "#b23b3b"), ("statements_per_s", "statements/s", "#d9822b")):
+        for name, label, color in (("cpu_percent", "CPU (% of a core)", "#b23b3b"), ("statements_per_s", "SQL statements/s", "#d9822b")):
             below.plot(places, [median(lanes[size], name) for size in sizes], marker="o", color=color, label=label)
-        above.set(ylabel="records/s", ylim=(0, None), title=f"By {what}")
-        below.set(xlabel=what, ylabel="while idle", ylim=(0, None), xscale="log")
+        above.set(ylabel="Records/s", ylim=(0, None), title=f"Scaling with {what}")
+        below.set(xlabel=f"Number of {what}", ylabel="Idle cost", ylim=(0, None), xscale="log")
         above.yaxis.set_major_formatter(THOUSANDS)
         above.legend()
         below.legend()
@@ -120,7 +117,7 @@ def memory(results):
     figure, axes = plt.subplots()
     course = results["memory"]["lanes"]["gateway"][0]["course_mb"]
     axes.plot(course, color=COLORS["gateway"])
-    axes.set(xlabel="seconds", ylabel="MB resident", ylim=(0, None), title="The gateway while a producer and a reader run as fast as they can")
+    axes.set(xlabel="Time (s)", ylabel="Resident memory (MB)", ylim=(0, None), title="Gateway memory with one producer and one consumer at full speed")
     return figure
 
 
@@ -130,19 +127,20 @@ def soak(results):
     minutes = [seconds / 60 for seconds in course["seconds"]]
     figure, axes = plt.subplots(2, 2, figsize=(8, 6.4), sharex=True)
     for place, title, unit, lines in (
-            (axes[0][0], "Table message with its indexes", "MB", {"table_mb": None}),
-            (axes[0][1], "Its rows", "million", {"live_rows": "live", "dead_rows": "dead"}),
-            (axes[1][0], "Memory of the gateways", "MB resident", {"resident_mb": "one that stays", "resident_restarted_mb": "one restarted"}),
-            (axes[1][1], "Producer to consumer of a group", "milliseconds", {"p99_ms": "99 %", "p50_ms": "50 %"})):
+            (axes[0][0], "Message table size, with indexes", "MB", {"table_mb": None}),
+            (axes[0][1], "Message table rows", "Rows (millions)", {"live_rows": "Live", "dead_rows": "Dead"}),
+            (axes[1][0], "Gateway memory", "Resident memory (MB)", {"resident_mb": "Not restarted", "resident_restarted_mb": "Restarted periodically"}),
+            (axes[1][1], "End-to-end latency", "Latency (ms)", {"p99_ms": "p99", "p50_ms": "Median"})):
         for (name, label), color in zip(lines.items(), ("#1f5fbf", "#d9822b")):
             scale = 1e-6 if name.endswith("_rows") else 1
             place.plot(minutes, [None if value is None else value * scale for value in course[name]], color=color, label=label)
         place.set(title=title, ylabel=unit, ylim=(0, None), xlim=(0, None))
         if len(lines) > 1:
             place.legend()
-    axes[1][1].set(yscale="log", ylim=(None, None))
+    axes[1][1].set_yscale("log")
+    axes[1][1].autoscale(axis="y")
     for place in axes[1]:
-        place.set_xlabel("minutes")
+        place.set_xlabel("Time (minutes)")
     return figure
 
 

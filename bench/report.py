@@ -1,110 +1,79 @@
-"""docs/bench/README.md: the figures to reach beside what was measured, from results.json."""
+#!/usr/bin/env python3
+"""Generates docs/bench/README.md and the benchmark block of README.md from docs/bench/results.json."""
 
-import loads
-import soak_report
-from load import Found, Row, short, thousands
+import argparse
+import json
+import sys
+from pathlib import Path
 
-RESIDENT_LIMIT_MB = 300
+from report_page import page
+from report_tables import SYSTEMS, Results, hardware, median, number, overloaded, table
 
-PLOTS = [
-    ("throughput.png", "Records per second over time, one producer, 100 B"),
-    ("latency.png", "End-to-end latency at 1,000 records a second"),
-    ("table-size.png", "Throughput by the size of the message table"),
-    ("growth.png", "Throughput and idle cost by partitions and groups"),
-    ("memory.png", "Resident memory of the gateway under load"),
+ROOT = Path(__file__).resolve().parent.parent
+PUBLISHED = "docs/bench"
+BEGIN, END = "<!-- benchmark -->", "<!-- /benchmark -->"
+#: The columns of the README's table: load, metric and title.
+HEADLINES = [
+    ("produce-100", "records_per_s", "Produce 100 B"),
+    ("produce-1k", "records_per_s", "Produce 1 KB"),
+    ("cold-read", "records_per_s", "Consume 100 B"),
+    ("end-to-end", "p50_ms", "Median end-to-end latency"),
 ]
 
 
-def rows(results):
-    """All rows of the table of figures, in the order of the loads."""
-    every = [row for load in loads.ALL if load.name in results for row in load.rows(Found(results[load.name]["lanes"]))]
-    highest, load = max((results[load.name]["resident_mb"], load.name) for load in loads.ALL if load.name in results)
-    every.append(Row(load="memory, the highest of all loads", figure=f"< {RESIDENT_LIMIT_MB} MB resident", value=highest, unit="MB",
-                     limit=RESIDENT_LIMIT_MB, at_least=False, behind=f"in {load}, sampled each second"))
-    return every
+def headline(results: Results) -> str:
+    """The README's table, and one line about the hardware."""
+    def cell(load: str, metric: str, lane: str) -> str:
+        value = median(results[load], lane, metric)
+        if value is None:
+            return "not measured"
+        if metric == "p50_ms":
+            return "overloaded" if overloaded(results[load], lane) else f"{number(value, digits=2)} ms"
+        return f"{number(value)}/s"
+
+    columns = [column for column in HEADLINES if column[0] in results]
+    machines: dict[str, list[str]] = {}
+    for load, _, title in columns:
+        machines.setdefault(hardware(results[load]), []).append(title)
+    where = "; ".join(name if len(machines) == 1 else f"{name} for {', '.join(titles)}" for name, titles in machines.items())
+    rows = [[name, *(cell(load, metric, lane) for load, metric, _ in columns)] for lane, name in SYSTEMS.items()]
+    figures = table(["System", *(title for _, _, title in columns)], rows)
+    return f"{figures}\n\nRates are records per second for one client. Client and servers shared {where}."
 
 
-def table(results):
-    return as_markdown(rows(results))
+def replace_block(readme: str, block: str) -> str:
+    before, _, rest = readme.partition(BEGIN)
+    _, end, after = rest.partition(END)
+    if not end:
+        sys.exit(f"README.md has no benchmark block; add the lines {BEGIN} and {END}")
+    return f"{before}{BEGIN}\n{block}\n{END}{after}"
 
 
-def as_markdown(found):
-    lines = ["| load | figure to reach | measured | behind it | peers (gateway's ratio) | reached |", "|---|---|---|---|---|---|"]
-    for row in found:
-        lines.append(f"| {row.load} | {row.figure} | **{short(row.value)} {row.unit}** | {row.behind} | {row.peers} | {'yes' if row.reached else '**no**'} |")
-    return "\n".join(lines)
+def stale_files(out: Path, results: Results, root: Path = ROOT) -> dict[Path, str]:
+    """The new content of each outdated file. Only the published results go into the project's README."""
+    files = {out / "README.md": page(results)}
+    if out.resolve() == (root / PUBLISHED).resolve():
+        readme = root / "README.md"
+        files[readme] = replace_block(readme.read_text(encoding="utf-8"), headline(results))
+    return {path: text for path, text in files.items() if not path.exists() or path.read_text(encoding="utf-8") != text}
 
 
-def growth_tables(results):
-    """What each growth load measured, a line for each of its sizes."""
-    parts = []
-    for name, what in (("many-partitions", "partitions"), ("many-groups", "groups")):
-        if name not in results:
-            continue
-        lanes = results[name]["lanes"]
-        columns = [column for column in ("produced_per_s", "consumed_per_s", "spread_per_s", "cpu_percent", "statements_per_s", "resident_mb")
-                   if column in next(iter(lanes.values()))[0]]
-        lines = [f"| {what} | {' | '.join(COLUMNS[column] for column in columns)} |", "|---" * (len(columns) + 1) + "|"]
-        for lane in sorted(lanes, key=int):
-            found = Found(lanes)
-            cells = [f"{found.median(lane, column):,.3g}" if column.endswith("percent") else thousands(found.median(lane, column)) for column in columns]
-            lines.append(f"| {int(lane):,} | {' | '.join(cells)} |")
-        parts.append("\n".join(lines))
-    return "\n\n".join(parts)
+def write(out: Path, results: Results, root: Path = ROOT) -> None:
+    for path, text in stale_files(out, results, root).items():
+        path.write_text(text, encoding="utf-8")
 
 
-COLUMNS = {
-    "produced_per_s": "producing, records/s",
-    "consumed_per_s": "reading, records/s",
-    "spread_per_s": "producing to 1,000 of them at most, records/s",
-    "cpu_percent": "idle, % of a core",
-    "statements_per_s": "idle, statements/s",
-    "resident_mb": "resident, MB",
-}
+def main(arguments: list[str], root: Path = ROOT) -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--check", action="store_true", help="write nothing, and exit with status 1 if a file is out of date")
+    check = parser.parse_args(arguments).check
+    out = root / PUBLISHED
+    results = json.loads((out / "results.json").read_text(encoding="utf-8"))
+    if not check:
+        write(out, results, root)
+    elif stale := stale_files(out, results, root):
+        sys.exit(f"out of date: {', '.join(str(path.relative_to(root)) for path in stale)}; run bench/report.py")
 
 
-def about(results):
-    """Where and with what each load was measured; loads of one run share a line."""
-    runs = {}
-    for load in loads.ALL:
-        if load.name in results:
-            run = results[load.name]
-            key = (run["at"], run["revision"], run["build"], run["cores"], run["processor"], run["memory_mb"], run["kernel"],
-                   run["postgres"], run["rounds"], run["sizes"])
-            runs.setdefault(key, []).append(load.name)
-    lines = []
-    for (at, revision, build, cores, processor, memory, kernel, postgres, rounds_, sizes), names in runs.items():
-        lines.append(f"- {', '.join(names)}: {at}, revision {revision} ({build} build, {sizes} sizes, up to {rounds_} rounds), "
-                     f"{cores} cores ({processor}), {memory:,} MB, Linux {kernel}, PostgreSQL {postgres}")
-    settings = ", ".join(f"`{name} = {value or chr(39) * 2}`" for name, value in next(iter(results.values()))["settings"].items())
-    return "\n".join(lines) + f"\n\nPostgreSQL's settings, for the gateway and the floor alike: {settings}."
-
-
-def write(out, results):
-    soak = soak_report.section(results["soak"], as_markdown(soak_report.rows(results["soak"]))) if "soak" in results else ""
-    plots = "\n\n".join(f"![{title}]({name})" for name, title in PLOTS if (out / name).exists())
-    (out / "README.md").write_text(f"""# Benchmark
-
-Made by `make bench`; nothing here is typed. How each load is measured stands at the head of its file
-in [bench/loads](../../bench/loads). Client, gateway and Postgres share the cores. A ratio is the median of the
-ratios of single rounds, in which the servers took turns; an absolute number is the median of the rounds. All
-rounds are in [results.json](results.json).
-
-{table(results)}
-
-`kafka` is Apache Kafka as it comes, `kafka-flush` the same with `flush.messages=1`: each batch is on the
-disk before it is acknowledged, as with the gateway.
-
-## Growth
-
-{growth_tables(results)}
-
-{soak}
-## Plots
-
-{plots}
-
-## Measured on
-
-{about(results)}
-""", encoding="utf-8")
+if __name__ == "__main__":
+    main(sys.argv[1:])

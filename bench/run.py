@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the loads against each server in turn, and writes docs/bench. See README.md."""
+"""Runs the loads against each server in turn, and updates docs/bench and the README's figures. See bench/README.md."""
 
 import argparse
 import contextlib
@@ -19,6 +19,7 @@ from load import QUICK, Sizes
 from machine import ROOT, WORK, facts
 from peers import Kafka
 from postgres import SETTINGS, Postgres
+from target_table import target_table
 from tools import Tools, python, run
 
 OUT = ROOT / "docs/bench"
@@ -44,7 +45,7 @@ def main():
     chosen = [load for load in loads.ALL if not asked.loads or load.name in asked.loads.split(",")]
     unknown = set(asked.loads.split(",") if asked.loads else ()) - {load.name for load in chosen}
     if unknown:
-        sys.exit(f"no such load: {', '.join(sorted(unknown))}; there are: {', '.join(load.name for load in loads.ALL)}")
+        sys.exit(f"unknown load: {', '.join(sorted(unknown))}; available loads: {', '.join(load.name for load in loads.ALL)}")
     sizes = QUICK if asked.quick else Sizes()
     if asked.rows:
         sizes = dataclasses.replace(sizes, table_rows=asked.rows)
@@ -68,21 +69,21 @@ def main():
         sys.exit("nothing was measured")
     run([python(), ROOT / "bench/plots.py", asked.out], ROOT)
     report.write(asked.out, results)
-    print(report.table(results))
+    print(target_table(results))
     print(f"written: {asked.out}")
     if failed:
-        sys.exit(f"failed, and not in there or as they were before: {', '.join(failed)}")
+        sys.exit(f"these loads failed and their results were not updated: {', '.join(failed)}")
 
 
 def arguments():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--gateway", type=Path, default=ROOT / "target/release/pgqueue-gateway", help="the binary to measure")
-    parser.add_argument("--loads", help="only these, with commas between; the others keep what was measured before")
-    parser.add_argument("--rounds", type=int, default=3, help="how often each load meets each server (default 3)")
+    parser.add_argument("--loads", help="comma-separated loads to run; other loads keep their stored results")
+    parser.add_argument("--rounds", type=int, default=3, help="maximum number of rounds per load (default 3)")
     parser.add_argument("--rows", type=int, help="rows of the large table (default 50 million)")
-    parser.add_argument("--quick", action="store_true", help="a tenth of everything: to see that it works")
-    parser.add_argument("--without", choices=["kafka"], help="no Apache Kafka and none of its tools")
-    parser.add_argument("--out", type=Path, default=OUT, help="where results, tables and plots go (default docs/bench)")
+    parser.add_argument("--quick", action="store_true", help="use small sizes, to check that the loads work")
+    parser.add_argument("--without", choices=["kafka"], help="skip Apache Kafka, its tools and most measurements of the batches format")
+    parser.add_argument("--out", type=Path, default=OUT, help="output directory for results, tables and plots (default docs/bench)")
     return parser.parse_args()
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""A few ratios of the benchmark within a minute and a half: fails where one is at less than half its figure.
+"""Runs four small loads in about 90 seconds, and fails if a ratio misses its target by more than a factor of two.
 
-Never an absolute time: what disturbs the machine disturbs both sides of a ratio. Ends with `N passed, N failed`.
+Only ratios are checked, because other work on the machine affects both sides of a ratio. Ends with `N passed, N failed`.
 """
 
 import argparse
@@ -31,7 +31,7 @@ def main():
     parser.add_argument("--gateway", type=Path, default=ROOT / "target/debug/pgqueue-gateway", help="the binary to measure")
     gateway = parser.parse_args().gateway
     build = "debug" if gateway.resolve().parent.name == "debug" else "release"
-    print(f"{build} build; each ratio must reach half of its figure for that build")
+    print(f"{build} build; each ratio must reach half of its target for that build")
     passed = failed = 0
     started = time.monotonic()
     with bench_of(gateway, SMOKE, with_kafka=False) as bench:

@@ -320,7 +320,7 @@ def arguments():
     parser.add_argument("--gateway", type=Path, default=ROOT / "target/release/pgqueue-gateway", help="the binary to measure")
     parser.add_argument("--minutes", type=float, default=120, help="how long records are produced (default 120)")
     parser.add_argument("--rate", type=int, default=10_000, help="records a second (default 10,000)")
-    parser.add_argument("--out", type=Path, help="write the figures there too, as docs/bench has them")
+    parser.add_argument("--out", type=Path, help="also write the results, report and plots to this directory")
     return parser.parse_args()
 
 

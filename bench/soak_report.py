@@ -59,27 +59,3 @@ def late(soak, name):
 def between(soak, name, first, last):
     course = soak["course"]
     return statistics.median(value for at, value in zip(course["seconds"], course[name]) if value is not None and first <= at <= last)
-
-
-def section(soak, table):
-    """Of docs/bench/README.md."""
-    def median(name):
-        return late(soak, name)
-
-    return f"""\
-## Soak
-
-Made by `make soak-load`: for {soak['seconds'] / 60:g} minutes {soak['rate']:,} records of 200 bytes a second go to a topic that keeps
-{soak['retention_seconds'] / 60:g} minutes of them, while two gateways serve and one of them is restarted again and again. What else is on
-stands at the head of [soak.py](../../bench/soak.py). Ratios are of medians over {soak['settled_seconds'] / 60:g} minutes.
-
-{table}
-
-Postgres took {median('postgres_cpu_percent'):.0f} % of a core, the gateways {median('gateways_cpu_percent'):.0f} %, the clients {median('clients_cpu_percent'):.0f} %;
-other programs on the same machine {max(0, median('others_cpu_percent')):.0f} %, which latency tells of.
-
-![Size, rows, memory and latency over the time](soak.png)
-
-Measured {soak['at']}, revision {soak['revision']} ({soak['build']} build), {soak['cores']} cores ({soak['processor']}), {soak['memory_mb']:,} MB, Linux
-{soak['kernel']}, PostgreSQL {soak['postgres']}.
-"""

@@ -1,6 +1,6 @@
 """The course of the gateway's resident memory while a producer and a reader run as fast as they can.
 
-The highest of every load is sampled as well; report.py tells it."""
+The highest of every load is sampled as well; target_table.py reports it."""
 
 import statistics
 import time

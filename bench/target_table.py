@@ -1,0 +1,20 @@
+"""The console summary of `make bench`: each result next to its performance target."""
+
+import loads
+from load import Found, Row, short
+from report_tables import Results, table
+
+RESIDENT_LIMIT_MB = 300
+
+
+def target_table(results: Results) -> str:
+    measured = [load for load in loads.ALL if load.name in results]
+    rows = [row for load in measured for row in load.rows(Found(results[load.name]["lanes"]))]
+    if measured:
+        peak, name = max((results[load.name]["resident_mb"], load.name) for load in measured)
+        rows.append(Row(load="peak memory of all loads", figure=f"< {RESIDENT_LIMIT_MB} MB resident", value=peak, unit="MB",
+                        limit=RESIDENT_LIMIT_MB, at_least=False, behind=f"in {name}, sampled every second"))
+    # A row has no value if `--without kafka` skipped its lane.
+    cells = [[row.load, row.figure, f"{short(row.value)} {row.unit}", row.behind, row.peers, "yes" if row.reached else "NO"]
+             for row in rows if row.value is not None]
+    return table(["Load", "Target", "Measured", "Details", "Peers (gateway's ratio)", "Target met"], cells, align="---")

@@ -1,0 +1,81 @@
+"""Tests of the generated benchmark page and README block. They run no benchmark."""
+
+import json
+import tempfile
+import unittest
+from pathlib import Path
+
+import loads
+import report
+from report_page import page
+from report_sections import SECTIONS
+from report_tables import cell, number
+from target_table import target_table
+
+
+class ReportTest(unittest.TestCase):
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.root = Path(directory.name)
+        self.out = self.root / report.PUBLISHED
+        self.out.mkdir(parents=True)
+        self.results = json.loads((report.ROOT / report.PUBLISHED / "results.json").read_bytes())
+        (self.out / "results.json").write_text(json.dumps(self.results))
+        self.readme = self.root / "README.md"
+        self.readme.write_text(f"before\n{report.BEGIN}\nold\n{report.END}\nafter\n")
+
+    def test_check_names_each_stale_file_and_writes_nothing(self):
+        for name in ("README.md", "docs/bench/README.md"):
+            report.main([], self.root)
+            report.main(["--check"], self.root)
+            path = self.root / name
+            edited = path.read_bytes().replace(b"Kafka", b"Edited")
+            path.write_bytes(edited)
+            with self.assertRaisesRegex(SystemExit, f"out of date: {name};"):
+                report.main(["--check"], self.root)
+            self.assertEqual(path.read_bytes(), edited)
+
+    def test_the_block_is_short_and_the_rest_of_the_readme_is_kept(self):
+        report.main([], self.root)
+        before, *block, after = self.readme.read_text().splitlines()
+        self.assertEqual((before, block[0], block[-1], after), ("before", report.BEGIN, report.END, "after"))
+        self.assertLessEqual(len(block), 10)
+        self.assertNotIn("old", block)
+
+    def test_missing_or_reversed_markers_are_an_error(self):
+        for text in ("", report.BEGIN, report.END + report.BEGIN):
+            with self.assertRaisesRegex(SystemExit, "no benchmark block"):
+                report.replace_block(text, "new")
+
+    def test_results_in_another_directory_do_not_change_the_readme(self):
+        other = self.root / "other"
+        self.assertEqual(list(report.stale_files(other, self.results, self.root)), [other / "README.md"])
+
+    def test_every_load_has_a_section_that_renders_alone(self):
+        self.assertEqual(set(SECTIONS), {load.name for load in loads.ALL} | {"soak"})
+        for name, run in self.results.items():
+            self.assertIn(f"## {SECTIONS[name][0]}\n", page({name: run}))
+
+    def test_a_run_without_kafka_is_reported(self):
+        run = self.results["produce-1k"]
+        run["lanes"] = {lane: run["lanes"][lane] for lane in ("gateway", "floor")}
+        self.assertIn("not measured", report.headline({"produce-1k": run}))
+        self.assertNotIn("| Kafka |", page({"produce-1k": run}).split("## Producing")[1])
+        self.assertIn("produce, 1,000 B", target_table(self.results))
+
+    def test_results_from_different_machines_are_labeled(self):
+        self.results["produce-1k"].update(processor="Other", cores=64, memory_mb=8192)
+        self.assertIn("64 cores (Other) and 8 GB of RAM for Produce 1 KB", report.headline(self.results))
+        self.assertIn("machine B, with 64 cores (Other)", page(self.results))
+
+    def test_a_backlog_is_not_presented_as_latency(self):
+        run = {**self.results["end-to-end"], "lanes": {"gateway": [{"p50_ms": 2.58}], "kafka": [{"p50_ms": 2883}]}}
+        self.assertIn("| Gateway, rows | 2.6 ms |", report.headline({"end-to-end": run}))
+        self.assertIn("| Kafka | overloaded |", report.headline({"end-to-end": run}))
+        self.assertEqual(cell(run, "kafka", "p50_ms"), "2,880 (backlog)")
+
+    def test_cells_are_rounded_medians_and_noise_is_marked(self):
+        self.assertEqual([number(value) for value in (0, 0.4126, 999.7, 1_176_765)], ["0", "0.413", "1,000", "1,180,000"])
+        for values, expected in (([10, 14, 11], "11"), ([10, 30, 11], "11 †"), ([], "–")):
+            self.assertEqual(cell({"lanes": {"kafka": [{"rate": value} for value in values]}}, "kafka", "rate"), expected)
