@@ -37,6 +37,7 @@ mod write_limits;
 pub use authentication::{DEFAULT_ITERATIONS, ITERATIONS, ScramMechanism};
 pub use config_resource::markdown_table as config_table;
 pub use https::{https_client, local_client};
+pub use metrics::markdown_table as metric_table;
 pub use net::tls::TlsError;
 
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
@@ -156,8 +157,8 @@ impl Gateway {
         let writers = shared.store.log.spawn_writers();
         for ((socket, address), listener) in sockets.into_iter().zip(&kafka_addrs).zip(&shared.listeners) {
             if !address.ip().is_loopback() && !shared.config.asks_who_clients_are(listener.protocol) {
-                warn!(%listener, %address, "anybody who reaches this address may read, write and delete everything: \
-                    docs/security.md says how to change that");
+                warn!(%listener, %address, "listener does not require authentication: any client that can connect \
+                    can read, write and delete all data unless ACLs prevent it; see docs/security.md");
             }
             shared.shutdown.spawn(listener::run(socket, listener.clone(), shared.clone()));
         }
@@ -206,7 +207,7 @@ impl Handle {
         let _ = timeout(LAST_WRITES, self.shared.store.log.update_ledger()).await;
         in_time &= timeout(LAST_WRITES, self.shared.store.close()).await.is_ok();
         if !in_time {
-            warn!("some requests did not finish in time and were cut off");
+            warn!("shutdown timed out and unfinished requests were canceled; consider increasing --drain-ms");
         }
         in_time
     }
@@ -221,7 +222,8 @@ impl Handle {
             Ok::<(), StoreError>(())
         };
         if let Ok(Err(error)) = timeout(grace, moving).await {
-            warn!(%error, "other gateways take over only when the lease is over");
+            warn!(%error, "cannot hand over groups and partitions; other gateways take over when this gateway's \
+                lease expires (--coordinator-lease-ms)");
         }
     }
 }
@@ -289,7 +291,7 @@ async fn first_look(shared: &Shared) -> Result<bool, StartError> {
             Ok(true)
         }
         Err(error) if error.passes_by_itself() => {
-            warn!(reason = %error, "not ready; starting all the same");
+            warn!(reason = %error, "not ready; starting anyway and retrying until the database is available");
             shared.readiness.set(Some(error.to_string()));
             Ok(false)
         }

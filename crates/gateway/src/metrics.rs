@@ -1,9 +1,4 @@
-//! Every metric that `GET /metrics` tells: name, help, labels. This is the one place that knows names.
-//!
-//! Where an exporter for Kafka that many use has a metric of the same meaning, its name is taken (`kafka_consumergroup_lag`).
-//! What belongs to Kafka's protocol begins with `kafka_`, what is this gateway's or its database's with
-//! `pgqueue_gateway_`, and what any process has with `process_`. The name of a counter ends with `_total`, which is added
-//! when it is written.
+//! Collects the values that `GET /metrics` reports. Names, labels and help texts are in [`definitions`].
 //!
 //! What is counted while requests run are atomics of the gateway ([`Requests`]) and of the store
 //! ([`store::LogCounts`]), without a lock and without the crate that writes them; Postgres is asked when somebody
@@ -11,11 +6,13 @@
 
 mod clients;
 mod connections;
+mod definitions;
 mod histogram;
 mod process;
 mod readings;
 mod requests;
 mod series;
+mod table;
 mod text;
 
 use std::{
@@ -28,12 +25,15 @@ use std::{
 use prometheus_client::{
     collector::Collector,
     encoding::{DescriptorEncoder, prometheus_text},
+    metrics::MetricType,
     registry::Registry,
 };
 use store::{LogCounts, PoolUse, Store, Usage};
 
+pub use self::table::markdown_table;
 use self::{
     clients::ClientMetric,
+    definitions::{self as defs, Definition},
     process::Process,
     readings::Reading,
     series::GroupLag,
@@ -111,11 +111,7 @@ impl Metrics {
             pools: self.store.pools(),
             process: Process::now(),
         };
-        let mut registry = Registry::default();
-        registry.register_collector(Box::new(scrape));
-        let mut text = String::new();
-        prometheus_text::encode(&mut text, &registry)?;
-        Ok(text)
+        scrape.into_text()
     }
 }
 
@@ -134,55 +130,59 @@ impl Collector for Scrape {
 }
 
 impl Scrape {
+    fn into_text(self) -> Result<String, fmt::Error> {
+        let mut registry = Registry::default();
+        registry.register_collector(Box::new(self));
+        let mut text = String::new();
+        prometheus_text::encode(&mut text, &registry)?;
+        Ok(text)
+    }
+
     fn gateway(&self, text: &mut Text) -> fmt::Result {
         let build = [("version", env!("CARGO_PKG_VERSION"))];
-        text.gauge("pgqueue_gateway_build_info", "The version that runs; always 1", [(build, 1)])?;
+        text.gauge(defs::BUILD_INFO, [(build, 1)])?;
         let ready = [(ALONE, i32::from(self.is_ready))];
-        text.gauge("pgqueue_gateway_ready", "1 while Kafka requests can be served, as /health/ready says", ready)?;
+        text.gauge(defs::READY, ready)?;
         let started = [(ALONE, self.started)];
-        text.gauge("process_start_time_seconds", "When the gateway was started, in seconds since 1970", started)?;
+        text.gauge(defs::PROCESS_START_TIME_SECONDS, started)?;
         let cpu = self.process.cpu_seconds.map(|seconds| (ALONE, seconds));
-        text.counter("process_cpu_seconds", "Processor time that the process has used", cpu)?;
+        text.counter(defs::PROCESS_CPU_SECONDS, cpu)?;
         let memory = self.process.resident_bytes.map(|bytes| (ALONE, bytes));
-        text.gauge("process_resident_memory_bytes", "Memory that the process has", memory)
+        text.gauge(defs::PROCESS_RESIDENT_MEMORY_BYTES, memory)
     }
 
     fn requests(&self, text: &mut Text) -> fmt::Result {
         let connections = self.connections.iter().map(|(software, count)| ([("software", software)], *count));
-        text.gauge("kafka_connections", "Open connections, by the software that the client names", connections)?;
+        text.gauge(defs::CONNECTIONS, connections)?;
         let answered = self.requests.counts().map(|counted| {
             let labels = ([("api", counted.api), ("error", counted.error)], [("version", counted.version)]);
             (labels, counted.count)
         });
-        text.counter("kafka_requests", "Requests that were answered, by the first error in the answer", answered)?;
+        text.counter(defs::REQUESTS, answered)?;
         let traffic = self.requests.traffic();
         let received = traffic.iter().map(|of| ([("api", of.api)], of.received_bytes));
-        text.counter("kafka_request_bytes", "Bytes of requests, as they came", received)?;
+        text.counter(defs::REQUEST_BYTES, received)?;
         let sent = traffic.iter().map(|of| ([("api", of.api)], of.sent_bytes));
-        text.counter("kafka_response_bytes", "Bytes of answers, as they went", sent)?;
+        text.counter(defs::RESPONSE_BYTES, sent)?;
         let latency = traffic.into_iter().map(|of| ([("api", of.api)], of.latency));
-        let help = "Time from a request's last byte to its answer, with all waits, as Fetch's for records";
-        text.histogram("kafka_request_duration_seconds", help, latency)
+        text.histogram(defs::REQUEST_DURATION_SECONDS, latency)
     }
 
     fn records(&self, text: &mut Text) -> fmt::Result {
         let log = &self.log;
         let transactions = [(ALONE, log.transactions)];
-        text.counter("kafka_append_transactions", "Transactions that have written records", transactions)?;
-        text.counter("kafka_append_batches", "Record batches written, without repeats", [(ALONE, log.batches)])?;
-        text.counter("kafka_append_records", "Records written, without repeats", [(ALONE, log.records)])?;
-        text.counter("kafka_append_bytes", "Bytes of these records, decompressed", [(ALONE, log.bytes)])?;
-        let help = "Committed records that were missing after a PostgreSQL restore or failover";
-        text.counter("pgqueue_gateway_lost_records", help, [(ALONE, self.lost_records)])?;
+        text.counter(defs::APPEND_TRANSACTIONS, transactions)?;
+        text.counter(defs::APPEND_BATCHES, [(ALONE, log.batches)])?;
+        text.counter(defs::APPEND_RECORDS, [(ALONE, log.records)])?;
+        text.counter(defs::APPEND_BYTES, [(ALONE, log.bytes)])?;
+        text.counter(defs::LOST_RECORDS, [(ALONE, self.lost_records)])?;
         let queued = [(ALONE, log.queued_bytes)];
-        text.gauge("kafka_append_queue_bytes", "Bytes of records that wait to be written", queued)?;
+        text.gauge(defs::APPEND_QUEUE_BYTES, queued)?;
         let parked = [(ALONE, log.parked_fetches)];
-        text.gauge("kafka_parked_fetches", "Fetch requests that wait for records", parked)?;
+        text.gauge(defs::PARKED_FETCHES, parked)?;
         let reads = [("hit", log.tail_hits), ("ahead", log.read_ahead), ("miss", log.tail_misses)]
             .map(|(result, count)| ([("result", result)], count));
-        let help =
-            "Reads of records, by whether they were in memory, Postgres had been asked before, or was asked then";
-        text.counter("kafka_tail_cache_reads", help, reads)
+        text.counter(defs::TAIL_CACHE_READS, reads)
     }
 
     fn partitions(&self, text: &mut Text) -> fmt::Result {
@@ -190,15 +190,13 @@ impl Scrape {
             let series = self.reading.ends.iter().flatten();
             series.map(move |of| ([("topic", of.topic.as_str()), ("partition", &of.partition)], value(of)))
         };
-        let help = "Offset of the next record of each partition that this gateway leads";
-        text.gauge("kafka_topic_partition_current_offset", help, each(|of| of.end))?;
-        let help = "Offset of the first record that is there, of the same partitions";
-        text.gauge("kafka_topic_partition_oldest_offset", help, each(|of| of.start))
+        text.gauge(defs::TOPIC_PARTITION_CURRENT_OFFSET, each(|of| of.end))?;
+        text.gauge(defs::TOPIC_PARTITION_OLDEST_OFFSET, each(|of| of.start))
     }
 
     fn groups(&self, text: &mut Text) -> fmt::Result {
         let states = self.reading.groups.iter().flatten().map(|(state, count)| ([("state", *state)], *count));
-        text.gauge("kafka_consumergroups", "Groups that this gateway coordinates", states)?;
+        text.gauge(defs::CONSUMERGROUPS, states)?;
         let each = || {
             let labels = |of: &GroupLag| {
                 let [group, topic, partition] = [&of.group, &of.topic, &of.partition].map(String::clone);
@@ -207,16 +205,13 @@ impl Scrape {
             self.reading.lag.iter().flatten().map(move |of| (labels(of), of))
         };
         let offsets = each().map(|(labels, of)| (labels, of.offset));
-        let help = "Committed offset of each group that this gateway coordinates, pgQueue's included";
-        text.gauge("kafka_consumergroup_current_offset", help, offsets)?;
+        text.gauge(defs::CONSUMERGROUP_CURRENT_OFFSET, offsets)?;
         let records = each().map(|(labels, of)| (labels, of.records));
-        text.gauge("kafka_consumergroup_lag", "Records that are there and that the group has not done", records)?;
+        text.gauge(defs::CONSUMERGROUP_LAG, records)?;
         let seconds = each().map(|(labels, of)| (labels, of.seconds));
-        let help = "Time that the first of these records has waited; 0 if there are none";
-        text.gauge("kafka_consumergroup_lag_seconds", help, seconds)?;
+        text.gauge(defs::CONSUMERGROUP_LAG_SECONDS, seconds)?;
         let ahead = each().filter(|(_, of)| of.ahead_by > 0).map(|(labels, of)| (labels, of.ahead_by));
-        let help = "Records by which a committed offset is past the end of the log; only where it is";
-        text.gauge("kafka_consumergroup_ahead", help, ahead)
+        text.gauge(defs::CONSUMERGROUP_AHEAD, ahead)
     }
 
     /// Under the names that clients have for them, beside which those of the gateway stay what they are.
@@ -224,10 +219,10 @@ impl Scrape {
         let is_ours = |name: &str| ["kafka_", "pgqueue_gateway_", "process_"].iter().any(|ours| name.starts_with(ours));
         for (name, ClientMetric { is_counter, series }) in self.clients.iter().filter(|(name, _)| !is_ours(name)) {
             let series = series.iter().map(|(labels, value)| (labels.clone(), *value));
-            let help = "Told by clients (KIP-714)";
+            let definition = |name, kind| Definition { name, kind, labels: &[], help: "Reported by clients (KIP-714)" };
             match is_counter {
-                true => text.counter(name.trim_end_matches("_total"), help, series)?,
-                false => text.gauge(name, help, series)?,
+                true => text.counter(&definition(name.trim_end_matches("_total"), MetricType::Counter), series)?,
+                false => text.gauge(&definition(name.as_str(), MetricType::Gauge), series)?,
             }
         }
         Ok(())
@@ -238,10 +233,9 @@ impl Scrape {
             let series = |state, count| ([("pool", pool.name), ("state", state)], count);
             [series("used", pool.used), series("idle", pool.idle)]
         });
-        text.gauge("pgqueue_gateway_pool_connections", "Connections to Postgres", connections)?;
-        let help = "Connections to Postgres at the most (--db-max-connections)";
+        text.gauge(defs::POOL_CONNECTIONS, connections)?;
         let most = self.pools.iter().map(|pool| ([("pool", pool.name)], pool.max));
-        text.gauge("pgqueue_gateway_pool_connections_max", help, most)?;
+        text.gauge(defs::POOL_CONNECTIONS_MAX, most)?;
         let reading = &self.reading;
         let read = [
             ("ends", reading.ends.is_some()),
@@ -250,10 +244,9 @@ impl Scrape {
             ("tables", reading.usage.is_some()),
         ];
         let read = read.map(|(part, is_there)| ([("part", part)], i32::from(is_there)));
-        let help = "1 if Postgres told the last time it was asked; what it did not tell is missing here";
-        text.gauge("pgqueue_gateway_reading_success", help, read)?;
+        text.gauge(defs::READING_SUCCESS, read)?;
         let took = [(ALONE, reading.took.as_secs_f64())];
-        text.gauge("pgqueue_gateway_reading_duration_seconds", "How long Postgres took to tell all that", took)
+        text.gauge(defs::READING_DURATION_SECONDS, took)
     }
 }
 
@@ -263,25 +256,21 @@ fn tables(text: &mut Text, usage: &Usage) -> fmt::Result {
         let labels = |part| [("table", table.name.as_str()), ("part", part)];
         [(labels("rows"), table.table_bytes), (labels("indexes"), table.index_bytes)]
     });
-    text.gauge("pgqueue_gateway_table_bytes", "Size of a table with its partitions", sizes)?;
+    text.gauge(defs::TABLE_BYTES, sizes)?;
     let rows = usage.tables.iter().flat_map(|table| {
         let labels = |state| [("table", table.name.as_str()), ("state", state)];
         [(labels("live"), table.live_rows), (labels("dead"), table.dead_rows)]
     });
-    text.gauge("pgqueue_gateway_table_rows", "Rows as Postgres estimates them; VACUUM removes dead ones", rows)?;
+    text.gauge(defs::TABLE_ROWS, rows)?;
     let time = usage.time_partitions;
-    text.gauge("pgqueue_gateway_time_partitions", "Time partitions of message", [(ALONE, time.partitions as u64)])?;
-    let help = "Time partitions that begin later than now, up to the first gap";
-    text.gauge("pgqueue_gateway_time_partitions_ahead", help, [(ALONE, time.ahead as u64)])?;
+    text.gauge(defs::TIME_PARTITIONS, [(ALONE, time.partitions as u64)])?;
+    text.gauge(defs::TIME_PARTITIONS_AHEAD, [(ALONE, time.ahead as u64)])?;
     let seconds = time.ahead_for.map_or(f64::INFINITY, |ahead| ahead.as_secs_f64());
-    let help = "For so long new rows have a time partition; 0 if they have none now";
-    text.gauge("pgqueue_gateway_time_partitions_ahead_seconds", help, [(ALONE, seconds)])?;
+    text.gauge(defs::TIME_PARTITIONS_AHEAD_SECONDS, [(ALONE, seconds)])?;
     let holder = |holder| [("holder", holder)];
     let transactions = usage.oldest_snapshots.iter().map(|of| (holder(of.holder.as_str()), of.transactions));
-    let help = "Transactions since the oldest snapshot (xmin), which keeps VACUUM from removing rows that died later";
-    text.gauge("pgqueue_gateway_oldest_snapshot_transactions", help, transactions)?;
+    text.gauge(defs::OLDEST_SNAPSHOT_TRANSACTIONS, transactions)?;
     let seconds = usage.oldest_snapshots.iter().filter_map(|of| Some((holder(of.holder.as_str()), of.held_for?)));
     let seconds = seconds.map(|(labels, held_for)| (labels, held_for.as_secs_f64()));
-    let help = "Age of the oldest transaction that holds one";
-    text.gauge("pgqueue_gateway_oldest_snapshot_seconds", help, seconds)
+    text.gauge(defs::OLDEST_SNAPSHOT_SECONDS, seconds)
 }

@@ -94,7 +94,7 @@ impl Readings {
     }
 
     async fn read(&self) -> Reading {
-        let all_lag = found("the lag of groups", self.store.groups.lag(None).await);
+        let all_lag = found("consumer lag", self.store.groups.lag(None).await);
         let lag = all_lag.as_ref().map(|all| {
             let own = all.iter().filter(|lag| self.coordinator.check_owned(&lag.group).is_ok());
             bounded(own.map(GroupLag::from), self.max_series)
@@ -102,9 +102,9 @@ impl Readings {
         Reading {
             all_lag,
             lag,
-            ends: found("the ends of partitions", self.ends().await),
-            groups: found("the states of groups", self.groups().await),
-            usage: found("the state of the tables", self.store.schema.usage().await),
+            ends: found("partition offsets", self.ends().await),
+            groups: found("group states", self.groups().await),
+            usage: found("table statistics", self.store.schema.usage().await),
             took: Duration::ZERO,
         }
     }
@@ -136,5 +136,5 @@ impl Readings {
 }
 
 fn found<T>(what: &str, read: Result<T, impl Display>) -> Option<T> {
-    read.inspect_err(|error| debug!(%error, "cannot read {what} for the metrics")).ok()
+    read.inspect_err(|error| debug!(%error, "cannot query {what}; omitting the related metrics")).ok()
 }

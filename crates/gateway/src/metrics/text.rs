@@ -5,7 +5,7 @@ use prometheus_client::{
     metrics::MetricType,
 };
 
-use super::histogram::Distribution;
+use super::{definitions::Definition, histogram::Distribution};
 
 /// The labels of a metric that has only one series.
 pub(super) const ALONE: [(&str, &str); 0] = [];
@@ -16,22 +16,20 @@ pub(super) struct Text<'e>(pub(super) DescriptorEncoder<'e>);
 impl Text<'_> {
     pub(super) fn gauge(
         &mut self,
-        name: &str,
-        help: &str,
+        definition: &Definition,
         series: impl IntoIterator<Item = (impl EncodeLabelSet, impl EncodeGaugeValue)>,
     ) -> fmt::Result {
-        let mut metric = self.0.encode_descriptor(name, help, None, MetricType::Gauge)?;
+        let mut metric = self.0.encode_descriptor(definition.name, definition.help, None, MetricType::Gauge)?;
         series.into_iter().try_for_each(|(labels, value)| metric.encode_family(&labels)?.encode_gauge(&value))
     }
 
     /// The name is told with `_total` behind it.
     pub(super) fn counter(
         &mut self,
-        name: &str,
-        help: &str,
+        definition: &Definition,
         series: impl IntoIterator<Item = (impl EncodeLabelSet, impl EncodeCounterValue)>,
     ) -> fmt::Result {
-        let mut metric = self.0.encode_descriptor(name, help, None, MetricType::Counter)?;
+        let mut metric = self.0.encode_descriptor(definition.name, definition.help, None, MetricType::Counter)?;
         series.into_iter().try_for_each(|(labels, value)| {
             metric.encode_family(&labels)?.encode_counter::<NoLabelSet, _, f64>(&value, None)
         })
@@ -39,11 +37,10 @@ impl Text<'_> {
 
     pub(super) fn histogram(
         &mut self,
-        name: &str,
-        help: &str,
+        definition: &Definition,
         series: impl IntoIterator<Item = (impl EncodeLabelSet, Distribution)>,
     ) -> fmt::Result {
-        let mut metric = self.0.encode_descriptor(name, help, None, MetricType::Histogram)?;
+        let mut metric = self.0.encode_descriptor(definition.name, definition.help, None, MetricType::Histogram)?;
         series.into_iter().try_for_each(|(labels, Distribution { sum, count, buckets })| {
             metric.encode_family(&labels)?.encode_histogram::<NoLabelSet>(sum, count, &buckets, None)
         })
