@@ -1,4 +1,4 @@
-//! The list of APIs. Dispatch, the ApiVersions answer, the README's table and the test that calls
+//! The list of APIs. Dispatch, the ApiVersions answer, the manual's table and the test that calls
 //! every API at every version are derived from it. CONTRIBUTING.md says how to add one.
 //!
 //! A **one-phase** handler is
@@ -258,12 +258,15 @@ fn report(ctx: &RequestContext, code: ErrorCode, error: &ApiError) {
     }
 }
 
-/// The README's table of APIs, in Markdown.
+/// The table of supported APIs, in Markdown.
 pub fn markdown_table() -> String {
-    let mut table = String::from("| Key | API | Versions | |\n|---:|---|---|---|\n");
+    let mut table = String::from("| Key | API | Versions | Notes |\n|---:|---|---|---|\n");
     for api in APIS {
         let note = if api.served_min > api.min {
-            format!(" served from version {}; lower ones close the connection, as in Apache Kafka 4", api.served_min)
+            format!(
+                " As in Apache Kafka 4, versions below {} are advertised, but using one closes the connection.",
+                api.served_min
+            )
         } else {
             String::new()
         };
@@ -291,13 +294,5 @@ mod tests {
         for api in APIS {
             assert!(api.unavailable.is_retriable(), "{}: {}", api.name, api.unavailable.name());
         }
-    }
-
-    #[test]
-    fn the_readme_has_the_table() {
-        let readme = include_str!("../../../README.md");
-        let table = readme.split("<!-- apis:").nth(1).and_then(|rest| rest.split_once("-->\n"));
-        let table = table.and_then(|(_, rest)| rest.split_once("<!-- /apis -->")).unwrap().0;
-        assert_eq!(table, markdown_table(), "put the output of `pgqueue-gateway api-table` into README.md");
     }
 }

@@ -37,11 +37,11 @@ pub(crate) async fn alter(
         let (kind, name) = (alteration.resource_type, alteration.resource_name);
         let result = match named.get(&(kind, name)) {
             Some(1) => alter_one(ctx, alteration, validate_only).await,
-            _ => Err(Refusal::invalid_request("each resource must be named at most once")),
+            _ => Err(Refusal::invalid_request("the resource appears more than once in the request")),
         };
         if result.is_ok() && !validate_only {
             let (peer, principal) = (ctx.session.peer, ctx.session.principal());
-            info!(resource_type = kind, resource = name, %peer, %principal, "configurations changed");
+            info!(resource_type = kind, resource = name, %peer, %principal, "configuration changed");
         }
         results.push(result);
     }
@@ -56,13 +56,13 @@ async fn alter_one(ctx: &RequestContext, alteration: Alteration<'_>, validate_on
         Kind::TOPIC => return alter_topic(ctx, name, &changes, validate_only).await,
         Kind::BROKER => (Kind::Broker, broker_resource(ctx, name)?),
         Kind::GROUP | Kind::CLIENT_METRICS if name.is_empty() => {
-            return Err(Refusal::invalid_request("the name of the resource must not be empty"));
+            return Err(Refusal::invalid_request("the resource name must not be empty"));
         }
         Kind::GROUP => (Kind::Group, ConfigResource::Group(name)),
         Kind::CLIENT_METRICS => (Kind::ClientMetrics, ConfigResource::ClientMetrics(name)),
         other => {
             return Err(Refusal::invalid_request(format!(
-                "resource type {other} has no configurations to change here"
+                "cannot alter resource type {other}; only topics, brokers, groups and client metrics are configurable"
             )));
         }
     };
@@ -104,7 +104,7 @@ async fn alter_topic(
     validate_only: bool,
 ) -> Result<(), Refusal> {
     if name.is_empty() {
-        return Err(Refusal::invalid_request("topics have no default resource"));
+        return Err(Refusal::invalid_request("the topic name must not be empty; set topic defaults on the broker"));
     }
     TopicName::parse(name).map_err(|invalid| Refusal::new(ErrorCode::InvalidTopicException, invalid.to_string()))?;
     let from_store = |error: StoreError| Refusal::from_store(ctx, &error);
@@ -139,8 +139,8 @@ pub(crate) fn broker_resource(ctx: &RequestContext, name: &str) -> Result<Config
     match name {
         "" => Ok(ConfigResource::BrokerDefault),
         name if name.parse() == Ok(own) => Ok(ConfigResource::Broker),
-        name => {
-            Err(Refusal::invalid_request(format!("unexpected broker id, expected {own} or empty, but got {name:?}")))
-        }
+        name => Err(Refusal::invalid_request(format!(
+            "unexpected broker ID {name:?}: expected {own}, or an empty name for the cluster-wide default"
+        ))),
     }
 }

@@ -7,9 +7,9 @@ use super::definition::{
 };
 use crate::config::{ListenerConfig, ServerConfig};
 
-const ONE_POOL: Effect = Effect::Stored("one pool of threads does everything, as many as there are processors");
-const NO_REPLICAS: Effect = Effect::Stored("brokers copy nothing from one another");
-const NO_KERBEROS: Effect = Effect::Stored("there is no Kerberos");
+const ONE_POOL: Effect = Effect::Stored("the gateway has one shared thread pool, sized by the number of CPUs");
+const NO_REPLICAS: Effect = Effect::Stored("gateways do not replicate data to each other");
+const NO_KERBEROS: Effect = Effect::Stored("Kerberos is not supported");
 
 /// What tools change at run time without harm (Kafka: `DynamicBrokerConfig.ALL_DYNAMIC_CONFIGS`), by name. Left out is
 /// what somebody would rely on: limits of connections, which are options here, listeners and their security.
@@ -17,7 +17,8 @@ pub(super) const DYNAMIC: &[ConfigDef] = configs! {
     "background.threads", Int, "10", None, Integer(1, INT_MAX), ONE_POOL;
     "follower.replication.throttled.rate", Long, "9223372036854775807", None, Integer(0, i64::MAX), NO_REPLICAS;
     "leader.replication.throttled.rate", Long, "9223372036854775807", None, Integer(0, i64::MAX), NO_REPLICAS;
-    "log.cleaner.io.max.bytes.per.second", Double, "1.7976931348623157E308", None, Positive, ONE_POOL;
+    "log.cleaner.io.max.bytes.per.second", Double, "1.7976931348623157E308", None, Positive,
+        Effect::Stored("compaction has no I/O rate limit");
     "log.cleaner.threads", Int, "1", None, Integer(0, INT_MAX), ONE_POOL;
     "num.io.threads", Int, "8", None, Integer(1, INT_MAX), ONE_POOL;
     "num.network.threads", Int, "3", None, Integer(1, INT_MAX), ONE_POOL;
@@ -42,11 +43,21 @@ pub(super) struct FixedConfig {
 
 /// Names that tools read on start and that no option sets: name, type, value, documentation.
 const FIXED: [(&str, ConfigType, &str, &str); 5] = [
-    ("default.replication.factor", ConfigType::Int, "1", "Replicas are those of Postgres; one is reported."),
-    ("offsets.topic.replication.factor", ConfigType::Int, "1", "Committed offsets are in a table."),
-    ("security.inter.broker.protocol", ConfigType::String, "PLAINTEXT", "Brokers do not talk to one another."),
-    ("transaction.state.log.min.isr", ConfigType::Int, "1", "Transactions are in tables."),
-    ("transaction.state.log.replication.factor", ConfigType::Int, "1", "Transactions are in tables."),
+    ("default.replication.factor", ConfigType::Int, "1", "Always 1: PostgreSQL provides replication."),
+    ("offsets.topic.replication.factor", ConfigType::Int, "1", "Always 1: offsets are stored in PostgreSQL."),
+    (
+        "security.inter.broker.protocol",
+        ConfigType::String,
+        "PLAINTEXT",
+        "Unused: gateways communicate through PostgreSQL.",
+    ),
+    ("transaction.state.log.min.isr", ConfigType::Int, "1", "Always 1: transactions are stored in PostgreSQL."),
+    (
+        "transaction.state.log.replication.factor",
+        ConfigType::Int,
+        "1",
+        "Always 1: transactions are stored in PostgreSQL.",
+    ),
 ];
 
 type OfListener = fn(&ListenerConfig) -> String;
@@ -57,13 +68,13 @@ const OF_LISTENERS: [(&str, ConfigType, OfListener, &str); 2] = [
         "listener.security.protocol.map",
         ConfigType::String,
         |listener| format!("{}:{}", listener.name, listener.protocol.name()),
-        "The protocol of each listener.",
+        "Security protocol of each listener.",
     ),
     (
         "listeners",
         ConfigType::List,
         |listener| format!("{}://{}", listener.name, listener.listen),
-        "Addresses of the Kafka port.",
+        "Addresses on which the gateway accepts Kafka connections.",
     ),
 ];
 
@@ -84,49 +95,64 @@ pub(super) fn fixed(config: &ServerConfig, advertised: String, defaults: &Server
             add($name, $kind, config.$($field).+.to_string(), defaults.$($field).+.to_string(), $documentation);
         };
     }
-    option!("auto.create.topics.enable", Boolean, topics.auto_create_topics, "Metadata requests may create topics.");
-    option!("connections.max.idle.ms", Long, limits.connection_idle_ms, "Idle connections are closed after it.");
-    option!("delete.topic.enable", Boolean, topics.delete_topics, "DeleteTopics is allowed.");
-    option!("fetch.max.bytes", Int, limits.fetch_max_bytes, "Bytes of records in one Fetch answer.");
+    option!("auto.create.topics.enable", Boolean, topics.auto_create_topics, "Whether topics are auto-created.");
+    option!("connections.max.idle.ms", Long, limits.connection_idle_ms, "Timeout for idle connections.");
+    option!("delete.topic.enable", Boolean, topics.delete_topics, "Whether clients can delete topics.");
+    option!("fetch.max.bytes", Int, limits.fetch_max_bytes, "Maximum size of the records in a Fetch response.");
     option!(
         "group.initial.rebalance.delay.ms",
         Int,
         groups.group_initial_rebalance_delay_ms,
-        "The first members of an empty group wait for more."
+        "How long the first rebalance of an empty group waits for more members."
     );
-    option!("group.max.session.timeout.ms", Int, groups.group_max_session_timeout_ms, "Longest session timeout.");
-    option!("group.max.size", Int, groups.group_max_size, "Members of one group.");
-    option!("group.min.session.timeout.ms", Int, groups.group_min_session_timeout_ms, "Shortest session timeout.");
+    option!("group.max.session.timeout.ms", Int, groups.group_max_session_timeout_ms, "Maximum session timeout.");
+    option!("group.max.size", Int, groups.group_max_size, "Maximum number of members in a group.");
+    option!("group.min.session.timeout.ms", Int, groups.group_min_session_timeout_ms, "Minimum session timeout.");
     option!(
         "log.retention.check.interval.ms",
         Long,
         maintenance.log_retention_check_interval_ms,
-        "Between two looks for records whose retention is over."
+        "Interval between retention runs."
     );
-    option!("offset.metadata.max.bytes", Int, groups.offset_metadata_max_bytes, "Metadata with a committed offset.");
+    option!("offset.metadata.max.bytes", Int, groups.offset_metadata_max_bytes, "Maximum size of offset metadata.");
     option!(
         "offsets.retention.check.interval.ms",
         Long,
         groups.offsets_retention_check_interval_ms,
-        "Between two looks for offsets whose retention is over."
+        "Interval between checks for expired committed offsets."
     );
-    option!("offsets.retention.minutes", Int, groups.offsets_retention_minutes, "Offsets are kept without members.");
-    option!("max.connections", Int, limits.max_connections, "Connections at the same time.");
-    option!("node.id", Int, node_id, "Id of this broker.");
-    option!("broker.id", Int, node_id, "Id of this broker, under its old name.");
-    option!("num.partitions", Int, topics.num_partitions, "Partitions of a topic whose creator names no number.");
-    option!("socket.request.max.bytes", Int, limits.max_request_bytes, "Bytes of one Produce request.");
-    option!("transaction.max.timeout.ms", Int, transactions.transaction_max_timeout_ms, "Longest transaction.");
-    option!("transactional.id.expiration.ms", Int, transactions.transactional_id_expiration_ms, "Unused ids go then.");
+    option!(
+        "offsets.retention.minutes",
+        Int,
+        groups.offsets_retention_minutes,
+        "How long committed offsets are retained after a group becomes empty."
+    );
+    option!("max.connections", Int, limits.max_connections, "Maximum number of Kafka connections.");
+    option!("node.id", Int, node_id, "Broker ID of this gateway.");
+    option!("broker.id", Int, node_id, "Older name for node.id.");
+    option!("num.partitions", Int, topics.num_partitions, "Default number of partitions for new topics.");
+    option!("socket.request.max.bytes", Int, limits.max_request_bytes, "Maximum size of a Produce request.");
+    option!(
+        "transaction.max.timeout.ms",
+        Int,
+        transactions.transaction_max_timeout_ms,
+        "Maximum transaction timeout that a producer can request."
+    );
+    option!(
+        "transactional.id.expiration.ms",
+        Int,
+        transactions.transactional_id_expiration_ms,
+        "Time after which an unused transactional ID expires."
+    );
     if let Some(rack) = &config.broker_rack {
-        add("broker.rack", ConfigType::String, rack.clone(), String::new(), "Consumers there read from this broker.");
+        add("broker.rack", ConfigType::String, rack.clone(), String::new(), "Rack or zone of this gateway.");
     }
-    add("advertised.listeners", List, advertised, String::new(), "Where clients connect to.");
+    add("advertised.listeners", List, advertised, String::new(), "Addresses that clients use to connect.");
     for (name, kind, of, documentation) in OF_LISTENERS {
         add(name, kind, of_listeners(config, of), of_listeners(defaults, of), documentation);
     }
-    option!("max.connections.per.ip", Int, limits.max_connections_per_ip, "Connections from one address.");
-    option!("connections.max.reauth.ms", Long, sasl.connections_max_reauth_ms, "Clients log in again after it.");
+    option!("max.connections.per.ip", Int, limits.max_connections_per_ip, "Maximum connections per IP address.");
+    option!("connections.max.reauth.ms", Long, sasl.connections_max_reauth_ms, "SASL reauthentication interval.");
     for (name, kind, value, documentation) in FIXED {
         add(name, kind, value.to_owned(), value.to_owned(), documentation);
     }

@@ -54,10 +54,12 @@ impl<'r> Changes<'r> {
         let mut checked = Vec::new();
         for Change { name, operation, value } in changes {
             if !names.insert(name) {
-                return refuse(format!("configuration {name} is named twice"));
+                return refuse(format!("configuration {name} appears more than once in the request"));
             }
             let Some(operation) = operation else {
-                return refuse(format!("unknown operation on configuration {name}"));
+                return refuse(format!(
+                    "unknown operation on configuration {name}; expected SET, DELETE, APPEND or SUBTRACT"
+                ));
             };
             let value = match (operation, value) {
                 (Operation::Delete, _) => "",
@@ -90,7 +92,7 @@ impl<'r> Changes<'r> {
             let value = match operation {
                 Operation::Set | Operation::Delete => (*value).to_owned(),
                 _ if def.kind != ConfigType::List => {
-                    return Err(refuse(format!("configuration {name} is no list, to which one could add")));
+                    return Err(refuse(format!("cannot APPEND to or SUBTRACT from {name}: it is not a list; use SET")));
                 }
                 _ => changed_list(def, configs.get(def.name), *operation, value),
             };

@@ -11,7 +11,12 @@ use super::definition::{
 
 /// All of them, by name.
 pub(super) const ALL: &[ConfigDef] = configs! {
-    "interval.ms", Int, "300000", None, Integer(100, 3_600_000), Enforced("Milliseconds between two reports of a client.");
-    "match", List, "", None, ClientMatch, Enforced("Which clients report: all of NAME=PATTERN must fit; without any, all clients.");
-    "metrics", List, "", None, AnyList, Enforced("Beginnings of the names of the metrics that are reported; *: all.");
+    "interval.ms", Int, "300000", None, Integer(100, 3_600_000),
+        Enforced("How often clients report their metrics, in milliseconds.");
+    "match", List, "", None, ClientMatch,
+        Enforced("Selects clients with a list of NAME=REGEX conditions, all of which must match. An empty list \
+            selects all clients.");
+    "metrics", List, "", None, AnyList,
+        Enforced("Name prefixes of the metrics that clients report. * selects all metrics, and an empty list selects \
+            none.");
 };

@@ -86,7 +86,7 @@ impl ConfigDef {
     pub(crate) fn documentation(&self) -> String {
         match self.effect {
             Effect::Enforced(what) => what.to_owned(),
-            Effect::Stored(why) => format!("Accepted and returned, without effect: {why}."),
+            Effect::Stored(why) => format!("Accepted for compatibility, but has no effect: {why}."),
         }
     }
 
@@ -139,18 +139,21 @@ impl Rule {
 
     fn expectation(self) -> String {
         match self {
-            Self::Text => "a text".to_owned(),
-            Self::AnyList => "a list".to_owned(),
+            Self::Text => "a string".to_owned(),
+            Self::AnyList => "a comma-separated list".to_owned(),
             Self::Boolean => "true or false".to_owned(),
-            Self::Integer(min, i64::MAX | INT_MAX) => format!("an integer of at least {min}"),
+            Self::Integer(i64::MIN, i64::MAX) => "an integer".to_owned(),
+            Self::Integer(min, i64::MAX) => format!("an integer of at least {min}"),
             Self::Integer(min, max) => format!("an integer from {min} to {max}"),
             Self::Fraction => "a number from 0 to 1".to_owned(),
-            Self::Positive => "a number above 0".to_owned(),
+            Self::Positive => "a number greater than 0".to_owned(),
             Self::OneOf(words) | Self::Only(words, _) => format!("one of {}", words.join(", ")),
-            Self::ListOf(words) => format!("a list of {}", words.join(", ")),
-            Self::ThrottledReplicas => "* or a list of partition:broker".to_owned(),
+            Self::ListOf(words) => format!("a comma-separated list of {}", words.join(", ")),
+            Self::ThrottledReplicas => "* or a comma-separated list of partition:broker pairs".to_owned(),
             Self::OffsetReset => "earliest, latest or by_duration:PnDTnHnMn.nS".to_owned(),
-            Self::ClientMatch => format!("a list of NAME=PATTERN with the names {}", PROPERTIES.join(", ")),
+            Self::ClientMatch => {
+                format!("a comma-separated list of NAME=REGEX, where NAME is one of {}", PROPERTIES.join(", "))
+            }
         }
     }
 }

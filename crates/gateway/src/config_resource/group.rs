@@ -10,9 +10,9 @@ use super::definition::{
     configs,
 };
 
-const CLASSIC: Effect = Effect::Stored("members of classic groups bring their own settings");
-const NO_SHARE_GROUPS: Effect = Effect::Stored("there are no share groups");
-const NO_STREAMS_GROUPS: Effect = Effect::Stored("Kafka Streams uses classic groups here");
+const CLASSIC: Effect = Effect::Stored("only the classic group protocol is supported, which clients configure");
+const NO_SHARE_GROUPS: Effect = Effect::Stored("share groups are not supported");
+const NO_STREAMS_GROUPS: Effect = Effect::Stored("streams groups are not supported; Kafka Streams uses classic groups");
 
 /// All of them, by name.
 pub(super) const ALL: &[ConfigDef] = configs! {

@@ -41,7 +41,10 @@ impl Kind {
     pub(super) fn unknown(self, name: &str) -> String {
         match self {
             Self::Topic => format!("unknown topic config name: {name}"),
-            Self::Broker => format!("configuration {name} cannot be changed while the gateway runs"),
+            Self::Broker => format!(
+                "broker configuration {name} is unknown or cannot be changed at run time; see \
+                 `pgqueue-gateway serve --help` for the startup options"
+            ),
             Self::Group => format!("unknown group config name: {name}"),
             Self::ClientMetrics => format!("unknown client metrics configuration: {name}"),
         }

@@ -19,13 +19,13 @@ use super::definition::{
 };
 use crate::config::ServerConfig;
 
-const NO_FILES: Effect = Effect::Stored("records are rows in Postgres, there are no segment files");
-const NO_REPLICAS: Effect = Effect::Stored("durability and replication are those of Postgres");
-const NO_REMOTE: Effect = Effect::Stored("there is no remote log storage");
+const NO_FILES: Effect = Effect::Stored("records are stored in PostgreSQL tables, not in segment files");
+const NO_REPLICAS: Effect = Effect::Stored("PostgreSQL provides durability and replication");
+const NO_REMOTE: Effect = Effect::Stored("tiered storage is not supported");
 const EACH_ROUND: Effect =
-    Effect::Stored("each round of maintenance compacts all that is old enough; it costs what is new");
-const NO_SHARE_GROUPS: Effect = Effect::Stored("there are no share groups");
-const CODECS_OWN: Effect = Effect::Stored("each codec compresses at its own default level");
+    Effect::Stored("compaction is incremental, and every maintenance run compacts all eligible records");
+const NO_SHARE_GROUPS: Effect = Effect::Stored("share groups are not supported");
+const CODECS_OWN: Effect = Effect::Stored("the gateway uses each codec's default compression level");
 /// What Apache Kafka 3.9 and older ask for, the overhead of a record of message format 0
 /// (`LegacyRecord.RECORD_OVERHEAD_V0`). Kafka 4 asks for a megabyte (KIP-1030), so that there are not too many
 /// files; here there are none, and topics are made with less by programs that were written before (librdkafka's
@@ -35,15 +35,19 @@ const LEAST_SEGMENT: i64 = 14;
 /// All of them, by name.
 pub(crate) const ALL: &[ConfigDef] = configs! {
     "cleanup.policy", List, "delete", Some("log.cleanup.policy"), ListOf(&["compact", "delete"]),
-        Enforced("delete: records go by retention.ms and retention.bytes. compact: the newest record of each key stays, and records need keys.");
+        Enforced("With delete, old records are removed according to retention.ms and retention.bytes. With compact, \
+            the latest record of each key is retained, and records must have a key. The two can be combined.");
     "compression.gzip.level", Int, "-1", Some("compression.gzip.level"), Integer(-1, 9), CODECS_OWN;
     "compression.lz4.level", Int, "9", Some("compression.lz4.level"), Integer(1, 17), CODECS_OWN;
     "compression.type", String, "producer", Some("compression.type"),
         OneOf(&["gzip", "lz4", "producer", "snappy", "uncompressed", "zstd"]),
-        Enforced("Codec of the record batches that readers get. producer: as they were sent, where the topic is stored as batches, else none.");
+        Enforced("Compression codec of the batches that consumers receive: gzip, lz4, snappy, zstd, uncompressed or \
+            producer. With producer, records stored as batches keep their original codec, and records stored \
+            as rows are sent uncompressed.");
     "compression.zstd.level", Int, "3", Some("compression.zstd.level"), Integer(-131_072, 22), CODECS_OWN;
     "delete.retention.ms", Long, "86400000", Some("log.cleaner.delete.retention.ms"), Integer(0, i64::MAX),
-        Enforced("Milliseconds that a null stays in a compacted topic after the earlier records of its key are gone.");
+        Enforced("How long a tombstone is retained after compaction removes its key's earlier records, in \
+            milliseconds.");
     "errors.deadletterqueue.group.enable", Boolean, "false", None, Boolean, NO_SHARE_GROUPS;
     "file.delete.delay.ms", Long, "60000", Some("log.segment.delete.delay.ms"), Integer(0, i64::MAX), NO_FILES;
     "flush.messages", Long, "9223372036854775807", Some("log.flush.interval.messages"), Integer(1, i64::MAX), NO_FILES;
@@ -55,39 +59,46 @@ pub(crate) const ALL: &[ConfigDef] = configs! {
     "local.retention.ms", Long, "-2", Some("log.local.retention.ms"), Integer(-2, i64::MAX), NO_REMOTE;
     "max.compaction.lag.ms", Long, "9223372036854775807", Some("log.cleaner.max.compaction.lag.ms"), Integer(1, i64::MAX), EACH_ROUND;
     "max.decompressed.message.bytes", Int, "2147483639", Some("max.decompressed.message.bytes"), Integer(1, INT_MAX),
-        Effect::Stored("--max-request-bytes bounds what a batch may inflate to");
+        Effect::Stored("--max-request-bytes limits the decompressed size of a batch");
     "max.message.bytes", Int, "1048588", Some("message.max.bytes"), Integer(0, INT_MAX),
-        Enforced("Bytes of one record batch at the most, as the producer sends it.");
+        Enforced("Maximum size of a record batch as the producer sends it (after compression), in bytes.");
     "message.timestamp.after.max.ms", Long, "3600000", Some("log.message.timestamp.after.max.ms"), Integer(0, i64::MAX),
-        Enforced("Milliseconds that a record may be dated ahead of the clock.");
+        Enforced("How far in the future a record's timestamp may be, in milliseconds.");
     "message.timestamp.before.max.ms", Long, "9223372036854775807", Some("log.message.timestamp.before.max.ms"), Integer(0, i64::MAX),
-        Enforced("Milliseconds that a record may be dated behind the clock.");
+        Enforced("How far in the past a record's timestamp may be, in milliseconds.");
     "message.timestamp.type", String, "CreateTime", Some("log.message.timestamp.type"), OneOf(&["CreateTime", "LogAppendTime"]),
-        Enforced("CreateTime: records have the time that their producer says. LogAppendTime: that of their append.");
+        Enforced("Source of record timestamps. CreateTime keeps the producer's timestamp; LogAppendTime uses the \
+            time at which the record is written.");
     "min.cleanable.dirty.ratio", Double, "0.5", Some("log.cleaner.min.cleanable.ratio"), Fraction, EACH_ROUND;
     "min.compaction.lag.ms", Long, "0", Some("log.cleaner.min.compaction.lag.ms"), Integer(0, i64::MAX),
-        Enforced("Milliseconds that a record stays at least before a later one of its key supersedes it.");
+        Enforced("Minimum time that a record is retained before compaction can remove it, in milliseconds.");
     "min.insync.replicas", Int, "1", Some("min.insync.replicas"), Integer(1, INT_MAX), NO_REPLICAS;
     "pgqueue.aggressive_retention", Boolean, "false", None, Boolean,
-        Enforced("Whether records go as soon as all registered groups have done them.");
+        Enforced("Whether retention deletes records early, once all registered consumer groups have consumed them.");
     "pgqueue.max_rows_per_topic", Long, "0", None, Integer(0, i64::MAX),
-        Enforced("Newest records of the topic that stay; 0: all.");
+        Enforced("Maximum number of records retained across all partitions. Retention deletes the oldest records \
+            first. 0 means no limit.");
     "pgqueue.max_total_payload_bytes", Long, "0", None, Integer(0, i64::MAX),
-        Enforced("Bytes of the topic's newest payloads that stay; 0: all.");
+        Enforced("Maximum stored payload size across all partitions, in bytes. Retention deletes the oldest records \
+            first. 0 means no limit.");
     "pgqueue.partitioner", String, "crc32", None, OneOf(&["crc32", "murmur2"]),
         Enforced("Hash that maps a key to a partition in the SQL send functions. crc32 matches librdkafka and pgQueue clients; murmur2 matches the Java client.");
     "pgqueue.storage.format", String, "rows", None, OneOf(&["batches", "rows"]),
-        Enforced("rows: a row for each record, for SQL, pgQueue's clients and Kafka's. batches: the record batches as they were sent, several times as fast to write, for Kafka's clients. Holds for what is written from then on.");
+        Enforced("Storage format of new records. With rows, each record is a table row that SQL, pgQueue workers and \
+            Kafka clients can read. With batches, each record batch is stored as it was sent, which is faster, \
+            but pgQueue workers cannot read it.");
     "preallocate", Boolean, "false", Some("log.preallocate"), Boolean, NO_FILES;
     "remote.copy.lag.bytes", Long, "-1", Some("log.remote.copy.lag.bytes"), Integer(-1, i64::MAX), NO_REMOTE;
     "remote.copy.lag.ms", Long, "0", Some("log.remote.copy.lag.ms"), Integer(-1, i64::MAX), NO_REMOTE;
     "remote.log.copy.disable", Boolean, "false", None, Boolean, NO_REMOTE;
     "remote.log.delete.on.disable", Boolean, "false", None, Boolean, NO_REMOTE;
-    "remote.storage.enable", Boolean, "false", None, Only(&["false"], "there is no remote log storage"), NO_REMOTE;
+    "remote.storage.enable", Boolean, "false", None, Only(&["false"], "the gateway has no tiered storage"), NO_REMOTE;
     "retention.bytes", Long, "-1", Some("log.retention.bytes"), Integer(i64::MIN, i64::MAX),
-        Enforced("Bytes of a partition's newest records that stay; -1: all.");
+        Enforced("Size to retain in each partition, in bytes. Retention deletes older records beyond this size. -1 \
+            means no limit.");
     "retention.ms", Long, "604800000", Some("log.retention.ms"), Integer(-1, i64::MAX),
-        Enforced("Milliseconds that records stay; -1: for ever. The same fact as pgQueue's retention_max_age_seconds.");
+        Enforced("How long records are retained after they are stored, in milliseconds. -1 means no limit. Kept in \
+            sync with pgQueue's retention_max_age_seconds column.");
     "segment.bytes", Int, "1073741824", Some("log.segment.bytes"), Integer(LEAST_SEGMENT, INT_MAX), NO_FILES;
     "segment.index.bytes", Int, "10485760", Some("log.index.size.max.bytes"), Integer(4, INT_MAX), NO_FILES;
     "segment.jitter.ms", Long, "0", None, Integer(0, i64::MAX), NO_FILES;
@@ -135,10 +146,10 @@ pub(super) fn check_agreement(configs: &BTreeMap<String, String>) -> Result<(), 
         value.and_then(|value| value.parse::<i64>().ok())
     };
     if lag("min.compaction.lag.ms") > lag("max.compaction.lag.ms") {
-        return Err("min.compaction.lag.ms is more than max.compaction.lag.ms".to_owned());
+        return Err("min.compaction.lag.ms must not be greater than max.compaction.lag.ms".to_owned());
     }
     match are_compacted_batches(configs) {
-        true => Err(format!("a compacted topic is stored as rows: {STORAGE_FORMAT} cannot be batches")),
+        true => Err(format!("cleanup.policy=compact cannot be combined with {STORAGE_FORMAT}=batches; use rows")),
         false => Ok(()),
     }
 }

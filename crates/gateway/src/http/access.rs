@@ -104,7 +104,8 @@ impl Access {
             }
             Err(_) => {
                 let user = known().get(&shown).filter(|(at, _)| is_look && at.elapsed() < KNOWN_FOR).cloned();
-                let user = user.ok_or_else(|| refuse(StatusCode::SERVICE_UNAVAILABLE, "nobody can be judged now"))?;
+                let message = "authentication is temporarily unavailable; retry later";
+                let user = user.ok_or_else(|| refuse(StatusCode::SERVICE_UNAVAILABLE, message))?;
                 session.set_user(user.1.into());
                 Ok(())
             }
@@ -122,26 +123,30 @@ impl Access {
         let (shared, session) = (&self.shared, Session::new(peer, self.listener.clone(), None));
         let is_look = method.is_safe();
         if self.listener.protocol.has_sasl() {
-            self.log_in(&session, credentials.ok_or_else(|| unauthorized("say who you are"))?, is_look).await?;
+            let credentials = credentials.ok_or_else(|| unauthorized("authentication required"))?;
+            self.log_in(&session, credentials, is_look).await?;
         } else if is_look {
             return Ok(());
         } else if !peer.ip().to_canonical().is_loopback()
             || shared.listeners.iter().any(|listener| shared.config.asks_who_clients_are(listener.protocol))
         {
-            let words = "changes take a login, and this port asks nobody who he is: see --http-security-protocol";
+            let words = "write requests require authentication, which is disabled on the HTTP port; start the gateway \
+                with --http-security-protocol SASL_SSL";
             return Err(refuse(StatusCode::FORBIDDEN, words));
         }
         if !shared.authorizer.is_ready() {
-            return Err(refuse(StatusCode::SERVICE_UNAVAILABLE, "the ACLs have not been read yet"));
+            return Err(refuse(StatusCode::SERVICE_UNAVAILABLE, "ACLs have not been loaded yet; retry later"));
         }
         if !is_look && is_from_page {
-            return Err(refuse(StatusCode::FORBIDDEN, "no changes by pages of a browser"));
+            let message = "write requests from a browser (with an Origin header) are not allowed";
+            return Err(refuse(StatusCode::FORBIDDEN, message));
         }
         let operation = if is_look { Operation::Describe } else { Operation::Alter };
         let client = Client { authorizer: &shared.authorizer, session: &session, api: "HTTP" };
         client.authorize(operation, Resource::Cluster).map_err(|code| refuse(StatusCode::FORBIDDEN, code.message()))?;
         if !is_look {
-            info!(target: "audit", %peer, principal = %session.principal(), %method, path, "changed by HTTP");
+            info!(target: "audit", %peer, principal = %session.principal(), %method, path,
+                "HTTP write request authorized");
         }
         Ok(())
     }

@@ -63,7 +63,7 @@ async fn serve(stream: TcpStream, peer: SocketAddr, router: Router, shared: &Sha
     match Box::pin(tls.accept(stream, false)).await {
         Ok((stream, _)) => answer(stream, router, &shared.shutdown).await,
         Err(reason) if shared.log_limit.allows(peer.ip()) => {
-            warn!(%peer, reason, "closing HTTP connection (one such line per peer and minute)");
+            warn!(%peer, reason, "closing HTTP connection (logged at most once per minute per client address)");
         }
         Err(_) => {}
     }

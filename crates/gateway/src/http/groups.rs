@@ -78,7 +78,7 @@ pub(super) async fn lag(
     let reading = shared.metrics.readings.latest().await;
     match &reading.all_lag {
         Some(lag) => Ok(Json(lag.iter().map(GroupLag::from).collect())),
-        None => Err(unknown(shared.readiness.reason().unwrap_or_else(|| "not read yet; try again".to_owned()))),
+        None => Err(unknown(shared.readiness.reason().unwrap_or_else(|| "lag is unavailable; retry later".to_owned()))),
     }
 }
 

@@ -56,7 +56,10 @@ pub(super) async fn lag(
         "mcl" => (VERSIONED, "generic-mae-consumer-job-client"),
         "mcl-timeseries" => (TIMESERIES, "generic-mae-consumer-job-client"),
         "usage-events" => ("DataHubUsageEvent_v1", "datahub-usage-event-consumer-job-client"),
-        _ => return Err(refuse(StatusCode::NOT_FOUND, "the kinds are mcp, mcl, mcl-timeseries and usage-events")),
+        _ => {
+            let message = format!("unknown consumer type {kind:?}; expected mcp, mcl, mcl-timeseries or usage-events");
+            return Err(refuse(StatusCode::NOT_FOUND, &message));
+        }
     };
     let topics = match shared.store.catalog.topic(topic).await.map_err(unavailable)? {
         Some(found) => {
@@ -178,7 +181,7 @@ impl Reset {
 /// Without a body it is the default, whatever the headers say.
 pub(super) async fn reset_offsets(State(shared): State<Arc<Shared>>, body: Bytes) -> Answer {
     let reset = if body.is_empty() { Ok(Reset::default()) } else { serde_json::from_slice(&body) };
-    let reset = reset.map_err(|error| refuse(StatusCode::BAD_REQUEST, &error.to_string()))?;
+    let reset = reset.map_err(|error| refuse(StatusCode::BAD_REQUEST, &format!("invalid request body: {error}")))?;
     if let Some(topic) = &reset.topic_name {
         find(&shared, topic).await?;
     }
