@@ -72,7 +72,8 @@ DECLARE
     locked_topic bigint;
 BEGIN
     IF current_setting('transaction_isolation') <> 'read committed' THEN
-        RAISE EXCEPTION 'an append needs READ COMMITTED, not %', current_setting('transaction_isolation');
+        RAISE EXCEPTION 'appending records requires READ COMMITTED isolation, but the transaction uses %',
+            current_setting('transaction_isolation');
     END IF;
     now_ms := floor(extract(epoch FROM now()) * 1000)::bigint;
     FOR i IN 1 .. cardinality(topic_ids) LOOP

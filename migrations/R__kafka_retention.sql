@@ -444,7 +444,8 @@ BEGIN
                     IF these.topic IS NOT NULL THEN
                         -- They stay until the start of the log moves again.
                         UPDATE __SCHEMA__.__PREFIX___kafka_partition k SET delete_before_seq = NULL WHERE k.topic_id = these.topic;
-                        RAISE WARNING 'records of topic % cannot be deleted: %', these.topic, SQLERRM;
+                        RAISE WARNING 'retention could not delete records of the topic with ID %: %', these.topic, SQLERRM
+                            USING HINT = 'Check the triggers and foreign keys that were added to the queue tables.';
                     END IF;
                 END;
             END LOOP;
@@ -524,7 +525,8 @@ BEGIN
         END IF;
       EXCEPTION WHEN raise_exception OR integrity_constraint_violation THEN
         -- A trigger or a foreign key of the database's owner keeps some. Others are not to wait for it.
-        RAISE WARNING 'records of the deleted topic % stay: %', topic.topic_id, SQLERRM;
+        RAISE WARNING 'could not remove the records of the deleted topic with ID %: %', topic.topic_id, SQLERRM
+            USING HINT = 'Check the triggers and foreign keys that were added to the queue tables.';
       END;
     END LOOP;
     is_done := true;
@@ -628,7 +630,8 @@ EXCEPTION
     WHEN lock_not_available OR deadlock_detected OR foreign_key_violation OR insufficient_privilege THEN
         RETURN NULL;
     WHEN dependent_objects_still_exist THEN
-        RAISE WARNING 'the time partition % stays: %', time_partition, SQLERRM;
+        RAISE WARNING 'could not drop expired time partition %: %', time_partition, SQLERRM
+            USING HINT = 'Drop the views or other objects that depend on the partition.';
         RETURN '';
 END
 $$;
@@ -708,7 +711,8 @@ BEGIN
                 SELECT c."position" INTO "partition"
                   FROM __SCHEMA__.__PREFIX___kafka_compact(at, interval '2 minutes', compacted, "partition") c;
             EXCEPTION WHEN raise_exception OR integrity_constraint_violation THEN
-                RAISE WARNING 'topic % cannot be compacted: %', compacted, SQLERRM;
+                RAISE WARNING 'could not compact the topic with ID %: %', compacted, SQLERRM
+                    USING HINT = 'Check the triggers and foreign keys that were added to the queue tables.';
                 EXIT;
             END;
             EXIT WHEN "partition" IS NULL OR clock_timestamp() > enough;

@@ -131,7 +131,8 @@ BEGIN
     SELECT t.id, t.partition_count, __SCHEMA__.__PREFIX___kafka_topic_defaults() || coalesce(t.kafka_config, '{}') AS config INTO found_topic
       FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = $1 AND t.kafka_deleted_at IS NULL;
     IF NOT FOUND THEN
-        RAISE EXCEPTION 'there is no topic %', $1 USING ERRCODE = 'undefined_object';
+        RAISE EXCEPTION 'topic "%" does not exist', $1 USING ERRCODE = 'undefined_object',
+            HINT = 'Create the topic first. Sending from SQL does not create topics.';
     END IF;
 
     -- Each header also counts its two length fields, so that the limit bounds the number of empty headers.
@@ -144,14 +145,15 @@ BEGIN
           FROM jsonb_array_elements($4) WITH ORDINALITY e(header, number)
          CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_validate_header(e.header, e.number) h;
     ELSIF jsonb_typeof($4) <> 'null' THEN
-        RAISE EXCEPTION 'headers are an object of texts, an array or null, not a JSON %', jsonb_typeof($4)
+        RAISE EXCEPTION 'headers must be a JSON object, an array or null, not a JSON %', jsonb_typeof($4)
             USING ERRCODE = 'invalid_parameter_value';
     END IF;
     -- The default is just below the largest response that librdkafka accepts (receive.message.max.bytes).
     most_bytes := coalesce((found_topic.config->>'max.message.bytes')::bigint, 99000000);
     record_bytes := coalesce(header_bytes, 0) + coalesce(length(convert_to($2, 'UTF8')), 0) + coalesce(length($3), 0);
     IF record_bytes > most_bytes THEN
-        RAISE EXCEPTION 'a record of the topic % has at most % bytes', $1, most_bytes USING ERRCODE = 'program_limit_exceeded',
+        RAISE EXCEPTION 'record is too large for topic "%": the maximum is % bytes', $1, most_bytes
+            USING ERRCODE = 'program_limit_exceeded',
             DETAIL = format('The key, value and headers total %s bytes.', record_bytes),
             HINT = 'Send a smaller record or raise max.message.bytes for the topic.';
     END IF;
@@ -170,9 +172,10 @@ BEGIN
             USING ERRCODE = 'invalid_parameter_value';
     END IF;
     IF of_partition NOT BETWEEN 0 AND found_topic.partition_count - 1 THEN
-        RAISE EXCEPTION 'there is no partition % of the topic %', of_partition, $1 USING ERRCODE = 'undefined_object';
+        RAISE EXCEPTION 'partition % of topic "%" does not exist', of_partition, $1 USING ERRCODE = 'undefined_object',
+            HINT = format('Specify a partition from 0 to %s, or omit the argument.', found_topic.partition_count - 1);
     ELSIF $2 IS NULL AND found_topic.config->>'cleanup.policy' LIKE '%compact%' THEN
-        RAISE EXCEPTION 'records of the topic % need a key, as it is compacted', $1 USING ERRCODE = 'null_value_not_allowed';
+        RAISE EXCEPTION 'compacted topic "%" requires a record key', $1 USING ERRCODE = 'null_value_not_allowed';
     END IF;
 
     -- Senders never read the outbox tables: under SERIALIZABLE a read conflicts with every other sender's insert.
@@ -330,7 +333,7 @@ BEGIN
             DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox o USING __SCHEMA__.__PREFIX___kafka_outbox_commit c
              WHERE c.topic_id = part.topic_id AND c.partition_id = part.partition_id AND c."position" IS NOT NULL
                AND o.transaction_id = c.transaction_id AND o.topic_id = c.topic_id AND o.partition_id = c.partition_id;
-            RAISE WARNING 'discarded the records sent to partition % of the deleted topic with id %', part.partition_id, part.topic_id;
+            RAISE WARNING 'discarded the records sent to partition % of the deleted topic with ID %', part.partition_id, part.topic_id;
         ELSE
             -- After a refusal one at a time, up to the one that is refused.
             FOREACH most IN ARRAY ARRAY[max_records / waiting.count + 1, 1] LOOP

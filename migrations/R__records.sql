@@ -127,7 +127,7 @@ BEGIN
       FROM __SCHEMA__.__PREFIX___topic t CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_log_end(t.id, $2) e
      WHERE t.topic_name = $1 AND t.kafka_deleted_at IS NULL AND $2 < t.partition_count;
     IF NOT FOUND THEN
-        RAISE EXCEPTION 'there is no partition % of a topic %', $2, $1 USING ERRCODE = 'undefined_object';
+        RAISE EXCEPTION 'partition % of topic "%" does not exist', $2, $1 USING ERRCODE = 'undefined_object';
     END IF;
     FOR row IN SELECT m.*, coalesce(m.kafka_flags, 0) AS flags,
                       coalesce(m.kafka_timestamp, floor(extract(epoch FROM m.enqueued_at) * 1000)::bigint) AS ms

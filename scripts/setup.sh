@@ -123,16 +123,18 @@ case "${1:-}" in
 esac
 
 command -v cargo >/dev/null 2>&1 || {
-    echo "cargo is missing: install Rust $(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml) or newer" >&2
+    echo "cargo was not found; install Rust $(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml) or newer" >&2
     exit 1
 }
 [ "${#missing[@]}" -eq 0 ] && [ "${#extensions[@]}" -eq 0 ] && exit 0
 
 list=$([ "${#missing[@]}" -eq 0 ] || printf '%s\n' "${missing[@]}" | sort -u | tr '\n' ' ')
-command -v apt-get >/dev/null 2>&1 || { echo "please install: $list(no apt-get here)" >&2; exit 1; }
+command -v apt-get >/dev/null 2>&1 ||
+    { echo "apt-get was not found; install the equivalents of these Debian packages: $list${extensions[*]/#/pg_}" >&2; exit 1; }
 as_root=()
 if [ "$(id -u)" -ne 0 ]; then
-    command -v sudo >/dev/null 2>&1 || { echo "please install as root: $list" >&2; exit 1; }
+    command -v sudo >/dev/null 2>&1 ||
+        { echo "sudo was not found; run this script as root to install: $list${extensions[*]/#/pg_}" >&2; exit 1; }
     as_root=(sudo)
 fi
 echo "installing: $list${extensions[*]/#/pg_}"

@@ -8,8 +8,9 @@ use std::path::PathBuf;
 pub enum Error {
     /// No server programs of a usable version on this machine.
     #[error(
-        "PostgreSQL {minimum} or later is not installed (looked for initdb, pg_ctl and postgres in {searched}): \
-         install it (Debian and Ubuntu: apt-get install postgresql) or use an existing server with --database-url"
+        "PostgreSQL {minimum} or later was not found (searched {searched} for initdb, pg_ctl and postgres); install \
+         it (Debian and Ubuntu: apt-get install postgresql) or use an existing server with pgqueue-gateway serve \
+         --database-url"
     )]
     Missing {
         /// Lowest major version that is accepted.
@@ -19,13 +20,16 @@ pub enum Error {
     },
 
     /// Running as root, and no other user exists to run the server as.
-    #[error("PostgreSQL refuses to run as root, and neither a user 'postgres' nor 'nobody' exists")]
+    #[error(
+        "PostgreSQL cannot run as root, and neither of the users 'postgres' and 'nobody' exists; run this command as \
+         an unprivileged user"
+    )]
     NoUnprivilegedUser,
 
     /// The operating system user of the server cannot enter the directory.
     #[error(
-        "the operating system user '{user}' that PostgreSQL runs as cannot enter {}: \
-         choose a data directory below a directory that every user may enter", blocked.display()
+        "PostgreSQL runs as operating system user '{user}', which cannot access {}; choose a --data-dir whose parent \
+         directories that user can access", blocked.display()
     )]
     Unreachable {
         /// Name of that user.
@@ -35,7 +39,10 @@ pub enum Error {
     },
 
     /// Another living process uses the directory.
-    #[error("another process runs the PostgreSQL in {}", .0.display())]
+    #[error(
+        "data directory {} is in use by another process; stop that process or choose a different --data-dir",
+        .0.display()
+    )]
     InUse(PathBuf),
 
     /// One of PostgreSQL's programs ended with an error.
@@ -48,7 +55,7 @@ pub enum Error {
     },
 
     /// A file of ours could not be read or written.
-    #[error("{}: {source}", path.display())]
+    #[error("cannot access {}: {source}", path.display())]
     Io {
         /// The file or directory.
         path: PathBuf,

@@ -358,7 +358,7 @@ fn run(name: &str, mut command: Command) -> Result<(), Error> {
         return Ok(());
     }
     let text = String::from_utf8_lossy(if output.stderr.is_empty() { &output.stdout } else { &output.stderr });
-    let message = text.lines().rfind(|line| !line.trim().is_empty()).unwrap_or("no message").to_owned();
+    let message = text.lines().rfind(|line| !line.trim().is_empty()).unwrap_or("no error output").to_owned();
     Err(Error::Program { program: name.to_owned(), message })
 }
 

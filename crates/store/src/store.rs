@@ -146,7 +146,10 @@ impl Store {
         let _permit = self.db.contention().lock_waits.long_wait().await;
         self.retention.delete_records(starts).await?;
         if let Err(error) = self.retention.advance_workers().await {
-            tracing::debug!(%error, "offsets of workers are moved by the next maintenance");
+            tracing::debug!(
+                %error,
+                "cannot advance pgQueue worker offsets past the deleted records; retrying at the next maintenance run"
+            );
         }
         self.log.bounds_moved(&starts.keys().copied().collect::<Vec<_>>()).await
     }
@@ -205,7 +208,10 @@ impl Store {
         for id in self.transactions.late(unused_ms).await? {
             match self.transactions.abort_late(&id).await {
                 Ok(Some(ended)) => {
-                    tracing::info!(transactional_id = id, "transaction aborted, as its time is up");
+                    tracing::info!(
+                        transactional_id = id,
+                        "aborted a transaction that exceeded its transaction.timeout.ms"
+                    );
                     self.tell_readers(ended).await;
                 }
                 Ok(None) => {}
@@ -221,7 +227,7 @@ impl Store {
     /// [`TransactionError::Fenced`]: the producer has gone on with another epoch.
     pub async fn abort_hanging(&self, producer: Producer, partitions: &[PartitionKey]) -> Result<(), TransactionError> {
         if let Some(ended) = retry_locked!(self.db, self.transactions.abort_hanging(producer, partitions).await)? {
-            tracing::info!(producer_id = producer.id, "transaction aborted, as it was asked for");
+            tracing::info!(producer_id = producer.id, "aborted a transaction at an administrator's request");
             self.tell_readers(ended).await;
         }
         Ok(())
@@ -229,7 +235,10 @@ impl Store {
 
     async fn tell_readers(&self, ended: Ended) -> Producer {
         if let Err(error) = self.log.settled(&ended.partitions).await {
-            tracing::debug!(%error, "readers hear of the end of a transaction at the next tick");
+            tracing::debug!(
+                %error,
+                "cannot notify consumers that a transaction ended; they will see it at the next poll"
+            );
         }
         ended.producer
     }

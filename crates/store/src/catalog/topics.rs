@@ -73,7 +73,9 @@ impl Catalog {
             return Ok(());
         };
         let other: &str = row.try_get("topic_name")?;
-        Err(StoreError::Collides(format!("topic {name} collides with existing topic {other}")))
+        Err(StoreError::Collides(format!(
+            "topic {name} collides with existing topic {other}: the names differ only in '.' and '_'"
+        )))
     }
 
     async fn create_topic_once(&self, new: &NewTopic) -> Result<Topic, StoreError> {
@@ -111,6 +113,8 @@ impl Catalog {
 fn check_partition_count(count: i32) -> Result<(), StoreError> {
     match count {
         1..=MAX_PARTITIONS => Ok(()),
-        _ => Err(StoreError::InvalidConfig(format!("{count} partitions: must be 1 to {MAX_PARTITIONS}"))),
+        _ => Err(StoreError::InvalidConfig(format!(
+            "invalid partition count {count}: must be between 1 and {MAX_PARTITIONS}"
+        ))),
     }
 }

@@ -96,7 +96,9 @@ pub(super) struct ClusterSnapshot {
 
 impl ClusterSnapshot {
     pub(super) fn read(rows: &[PgRow]) -> Result<Self, StoreError> {
-        let first = rows.first().ok_or_else(|| StoreError::Corrupt("the table of the cluster is empty".into()))?;
+        let first = rows
+            .first()
+            .ok_or_else(|| StoreError::Corrupt("the kafka_cluster table is empty; restore it from a backup".into()))?;
         let leader_ids: Vec<i32> = first.try_get("leaders")?;
         let mut seen = Self {
             recovery_epoch: first.try_get("recovery_epoch")?,

@@ -102,7 +102,10 @@ impl Cluster {
             Some(registered) if registered.instance == node.instance => Ok(Heartbeat::Live(live)),
             Some(other) => Ok(Heartbeat::Conflict(other.clone())),
             // It was registered in the same moment and not to be seen yet.
-            None => Err(StoreError::Contended(format!("node id {} is being registered by another", node.node_id))),
+            None => Err(StoreError::Contended(format!(
+                "another gateway is registering node ID {} at the same time",
+                node.node_id
+            ))),
         }
     }
 
@@ -165,7 +168,10 @@ impl Cluster {
         let channel = &self.state.channel;
         let notify = self.state.statements.notify().bind(channel.name()).bind(channel.nodes_changed_payload());
         if let Err(error) = notify.execute(connection).await {
-            tracing::debug!(%error, "other gateways see at their next heartbeat that one came or went");
+            tracing::debug!(
+                %error,
+                "NOTIFY failed; other gateways will detect the membership change at their next heartbeat"
+            );
         }
     }
 

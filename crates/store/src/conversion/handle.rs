@@ -94,7 +94,8 @@ impl Conversion {
         match groups.is_empty() {
             true => Ok(()),
             false => Err(StoreError::InvalidConfig(format!(
-                "pgQueue's workers read rows only, and are registered for the topic: {}",
+                "cannot convert the topic to the batches format, because pgQueue workers can read only the rows \
+                 format and these worker groups are registered for it: {}",
                 groups.join(", ")
             ))),
         }

@@ -123,7 +123,7 @@ fn batches<'s, 'r>(records: &'s [OldRow<'r>]) -> Result<Vec<&'s [OldRow<'r>]>, S
 
 fn of_records(records: &[OldRow<'_>], compression: Compression) -> Result<OldRows, StoreError> {
     let (Some(first), Some(last)) = (records.first(), records.last()) else {
-        return Err(StoreError::Corrupt("a batch without records".to_owned()));
+        return Err(StoreError::Corrupt("cannot convert an empty record batch".to_owned()));
     };
     let mut builder = BatchBuilder::new(0, -1, TimestampType::CreateTime);
     for (delta, OldRow { record, .. }) in (0..).zip(records) {
@@ -149,5 +149,5 @@ fn of_records(records: &[OldRow<'_>], compression: Compression) -> Result<OldRow
 }
 
 fn corrupt(reason: impl Display) -> StoreError {
-    StoreError::Corrupt(format!("a stored record cannot be written again: {reason}"))
+    StoreError::Corrupt(format!("cannot convert a stored record: {reason}"))
 }

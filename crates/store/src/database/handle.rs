@@ -130,7 +130,8 @@ impl Database {
         let shares_sessions = &self.inner.shares_sessions;
         if shares_sessions.load(Ordering::Relaxed) || pooler::shares_sessions(&server).await? {
             shares_sessions.store(true, Ordering::Relaxed);
-            let reason = "LISTEN hears nothing behind a pooler in transaction mode; --direct-database-url goes past it";
+            let reason = "LISTEN does not work through a connection pooler in transaction mode; set \
+                 --direct-database-url to bypass the pooler";
             return Err(StoreError::Unavailable(reason.to_owned()));
         }
         session::for_listening(&self.inner.config.postgres, &server)

@@ -43,8 +43,8 @@ impl Password {
         let file = config.database_password_file.clone().map(Source::File);
         let source = file.or_else(|| config.database_password_command.clone().map(Source::Command));
         if source.is_some() && connection_string::has_password(url) {
-            let reason =
-                "--database-url has a password, and so has --database-password-file or --database-password-command";
+            let reason = "--database-url must not contain a password when --database-password-file or \
+                 --database-password-command is set";
             return Err(StoreError::InvalidConfig(reason.to_owned()));
         }
         Ok(Password { source, ..Password::default() })
@@ -77,7 +77,11 @@ impl Password {
             }
             Err(reason) => {
                 if !was_troubled {
-                    tracing::warn!(reason, "the password of the database cannot be read");
+                    tracing::warn!(
+                        reason,
+                        "cannot read the database password; new connections use the last password that was read, if \
+                         any"
+                    );
                 }
                 Err(reason)
             }
@@ -93,7 +97,7 @@ impl Source {
         };
         let text = text.map_err(|error| format!("{option}: {error}"))?;
         let password = text.trim_end_matches(['\r', '\n']);
-        if password.is_empty() { Err(format!("{option}: there is no password")) } else { Ok(password.to_owned()) }
+        if password.is_empty() { Err(format!("{option}: the password is empty")) } else { Ok(password.to_owned()) }
     }
 }
 
@@ -102,11 +106,11 @@ async fn output(command: &str) -> io::Result<String> {
     let mut shell = Command::new("/bin/sh");
     shell.args(["-c", command]).stdin(Stdio::null()).stderr(Stdio::inherit()).kill_on_drop(true);
     let done = timeout(COMMAND_TIME, shell.output()).await;
-    let done = done.map_err(|_| io::Error::other(format!("not done within {COMMAND_TIME:?}")))??;
+    let done = done.map_err(|_| io::Error::other(format!("timed out after {COMMAND_TIME:?}")))??;
     if !done.status.success() {
         return Err(io::Error::other(done.status.to_string()));
     }
-    String::from_utf8(done.stdout).map_err(|_| io::Error::other("the password is no text"))
+    String::from_utf8(done.stdout).map_err(|_| io::Error::other("the password is not valid UTF-8"))
 }
 
 #[cfg(test)]
@@ -117,7 +121,8 @@ mod tests {
     async fn what_a_command_prints_is_the_password() {
         let read = async |command: &str| Source::Command(command.to_owned()).read().await;
         assert_eq!(read("echo ' a b'").await, Ok(" a b".to_owned()));
-        for (command, reason) in [("echo", "no password"), ("echo secret; exit 3", "3"), ("printf '\\377'", "no text")]
+        for (command, reason) in
+            [("echo", "the password is empty"), ("echo secret; exit 3", "3"), ("printf '\\377'", "not valid UTF-8")]
         {
             let refused = read(command).await.unwrap_err();
             assert!(refused.contains(reason) && !refused.contains("secret"), "{command}: {refused}");

@@ -157,10 +157,16 @@ impl Pool {
             }
             Err(sqlx::Error::PoolTimedOut) => {
                 let reason = match self.is_full() {
-                    true => "all are in use",
-                    false => "the server is down, unreachable, or lets no more in (max_connections, CONNECTION LIMIT)",
+                    true => {
+                        "all connections in the pool are in use; check for slow queries or raise \
+                         --db-max-connections"
+                    }
+                    false => {
+                        "the server is down, unreachable or at its connection limit (max_connections, CONNECTION \
+                         LIMIT)"
+                    }
                 };
-                let reason = format!("no connection within {:?}: {reason}", self.acquire_timeout);
+                let reason = format!("timed out after {:?} waiting for a connection: {reason}", self.acquire_timeout);
                 Err(self.shut_gate(StoreError::Unavailable(reason)))
             }
             Err(error) => Err(self.shut_gate(StoreError::from(error))),

@@ -73,7 +73,7 @@ impl Pools {
     ) -> BoxFuture<'p, Result<PoolConnection<Postgres>, StoreError>> {
         async move {
             if pool.is_stuck() {
-                tracing::warn!("the server of all connections is silent; they are made anew");
+                tracing::warn!("PostgreSQL is not responding; closing all connections and reconnecting");
                 self.server.sockets().abort_all();
             } else {
                 // One that is away has no use for it.

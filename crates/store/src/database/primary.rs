@@ -33,7 +33,7 @@ impl Primary {
     /// # Errors
     /// [`StoreError::InvalidConfig`] for a URL that cannot be used.
     pub(super) fn new(config: &StoreConfig) -> Result<Primary, StoreError> {
-        let missing = || StoreError::InvalidConfig("no database: set --database-url".to_owned());
+        let missing = || StoreError::InvalidConfig("no database is configured; set --database-url".to_owned());
         let url = config.postgres.database_url.as_deref().ok_or_else(missing)?;
         let password = Arc::new(Password::new(&config.postgres, url)?);
         let sockets = Arc::default();
@@ -46,7 +46,9 @@ impl Primary {
         let mut tasks = Vec::new();
         let interval = password.interval();
         let found = if servers.are_several() || interval.is_some() {
-            let (finder, found) = watch::channel(Err(StoreError::Unavailable("no server has answered yet".to_owned())));
+            let (finder, found) = watch::channel(Err(StoreError::Unavailable(
+                "no host in the database URL has responded yet".to_owned(),
+            )));
             tasks.push(tokio::spawn(find(config.clone(), servers, Arc::clone(&password), finder)));
             found
         } else {
@@ -141,7 +143,11 @@ async fn follow(config: StoreConfig, mut servers: Servers, finder: watch::Sender
             Ok(place) if present != Some(place) => {
                 let server = servers.get(place);
                 if present.is_some() {
-                    tracing::warn!(host = server.host(), port = server.port(), "another server is the primary now");
+                    tracing::warn!(
+                        host = server.host(),
+                        port = server.port(),
+                        "the PostgreSQL primary has changed; connecting to the new primary"
+                    );
                     // Whoever waits for an answer of the former one, which may never come, is told at once.
                     server.sockets().abort_all();
                 }

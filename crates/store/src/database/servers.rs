@@ -99,14 +99,14 @@ impl Servers {
         }
         let reasons = self.servers.iter().zip(answers).map(|(server, answer)| {
             let reason = match answer {
-                None => "no answer yet".to_owned(),
-                Some(Ok(_)) => "a former primary".to_owned(),
+                None => "no response yet".to_owned(),
+                Some(Ok(_)) => "former primary on an older timeline".to_owned(),
                 Some(Err(reason)) => reason,
             };
             format!("{server}: {reason}")
         });
         let reasons = reasons.collect::<Vec<_>>().join("; ");
-        Err(StoreError::Unavailable(format!("no server of the URL accepts writes: {reasons}")))
+        Err(StoreError::Unavailable(format!("no host in the database URL is a writable primary: {reasons}")))
     }
 }
 
@@ -117,7 +117,7 @@ async fn ask_again_and_again(server: Server, answers: watch::Sender<Option<Answe
             Ok(Ok(Some(timeline))) => Ok(timeline),
             Ok(Ok(None)) => Err("read-only".to_owned()),
             Ok(Err(error)) => Err(error.to_string()),
-            Err(_) => Err(format!("no answer within {ANSWER:?}")),
+            Err(_) => Err(format!("no response within {ANSWER:?}")),
         };
         answers.send_replace(Some(answer));
         sleep(PAUSE).await;

@@ -56,7 +56,7 @@ pub(super) async fn connect_alone(config: &PostgresConfig, server: &Server) -> R
     };
     timeout(config.acquire_timeout, connecting)
         .await
-        .unwrap_or_else(|_| Err(StoreError::Unavailable("connecting took too long".to_owned())))
+        .unwrap_or_else(|_| Err(StoreError::Unavailable("the connection attempt timed out".to_owned())))
 }
 
 /// One connection for LISTEN.

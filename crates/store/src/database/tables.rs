@@ -145,7 +145,9 @@ impl Tables {
         check_name("schema", schema, 63)?;
         check_name("table prefix", prefix, Self::LONGEST_PREFIX)?;
         if schema.starts_with("pg_") {
-            let reason = format!("schema {schema:?}: names with pg_ are Postgres's own");
+            let reason = format!(
+                "invalid schema {schema:?}: the prefix pg_ is reserved by PostgreSQL; choose a different --schema"
+            );
             return Err(StoreError::InvalidConfig(reason));
         }
         Ok(Tables::with_names(schema, prefix))
@@ -181,7 +183,7 @@ fn check_name(what: &str, name: &str, longest: usize) -> Result<(), StoreError> 
         return Ok(());
     }
     Err(StoreError::InvalidConfig(format!(
-        "{what} {name:?}: must be 1 to {longest} characters of a-z, 0-9 and _, not starting with a digit"
+        "invalid {what} {name:?}: must be 1 to {longest} characters of a-z, 0-9 and _, not starting with a digit"
     )))
 }
 

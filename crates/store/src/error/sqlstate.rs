@@ -65,8 +65,9 @@ fn kind_of_class(class: &str) -> fn(String) -> StoreError {
 }
 
 /// What is wrong, and what to do.
-pub(crate) const POOLER_LOSES_STATEMENTS: &str = "a pooler in transaction mode loses prepared statements: set pool_mode to \
-     session for this database, or take PgBouncer 1.21 or later with max_prepared_statements above 0";
+pub(crate) const POOLER_LOSES_STATEMENTS: &str = "the connection pooler is in transaction mode and does not track \
+     prepared statements; set pool_mode to session for this database, or use PgBouncer 1.21 or later with \
+     max_prepared_statements above 0";
 
 fn behind_pooler(message: String) -> StoreError {
     StoreError::Unavailable(format!("{message}; {POOLER_LOSES_STATEMENTS}"))

@@ -4,32 +4,32 @@ pub enum StoreError {
     /// No usable connection, it was lost, or the server is in no state to work: trying again later
     /// helps. If the connection was lost during a commit, nobody knows whether the transaction took
     /// effect.
-    #[error("Postgres is not available: {0}")]
+    #[error("PostgreSQL is unavailable: {0}")]
     Unavailable(String),
     /// Lost against another transaction (deadlock, serialization, lock time-out): nothing was
     /// changed, trying again at once helps.
-    #[error("contended in Postgres: {0}")]
+    #[error("conflict with a concurrent operation: {0}")]
     Contended(String),
     /// An internal error of Postgres, such as a catalog entry that another session changes in the
     /// same moment, or whatever a pooler reports as one: trying again later mostly helps.
-    #[error("internal error of Postgres: {0}")]
+    #[error("PostgreSQL internal error: {0}")]
     Internal(String),
     /// No time partition of message takes a row of now: until the next maintenance.
-    #[error("no time partition for the row: {0}")]
+    #[error("missing time partition: {0}")]
     NoTimePartition(String),
     /// Schema, tables or columns are missing, in words. Helped by `migrate`.
     #[error("{0}")]
     SchemaNotReady(String),
     /// The database user may not do this, or may not connect (any more): until somebody grants it or
     /// sets the password right.
-    #[error("the database user is denied this: {0}")]
+    #[error("access denied for the gateway's database role: {0}")]
     Denied(String),
     /// The role of the database as which a client's records are written and read may not do this.
-    #[error("the client's role is denied this: {0}")]
+    #[error("access denied for the client's database role: {0}")]
     Forbidden(String),
     /// What was to be written is not accepted: by a constraint or a trigger that the database's owner
     /// has added, or because no column or index can hold it.
-    #[error("refused by Postgres: {0}")]
+    #[error("PostgreSQL rejected the write: {0}")]
     Refused(String),
     /// A row with this key is there already.
     #[error("already exists: {0}")]
@@ -44,7 +44,7 @@ pub enum StoreError {
     #[error("corrupt row: {0}")]
     Corrupt(String),
     /// Anything else: a bug here or a database that somebody changed.
-    #[error("unexpected answer of Postgres: {0}")]
+    #[error("unexpected database error: {0}")]
     Other(String),
 }
 
@@ -115,6 +115,6 @@ mod tests {
     #[test]
     fn the_place_is_told_with_the_reason() {
         let error = StoreError::Denied("no".to_owned()).in_context("V001");
-        assert_eq!(error.to_string(), "the database user is denied this: V001: no");
+        assert_eq!(error.to_string(), "access denied for the gateway's database role: V001: no");
     }
 }

@@ -78,7 +78,12 @@ impl Log {
         expected: Seq,
         found: Seq,
     ) -> Result<(), StoreError> {
-        tracing::warn!(?partition, expected = expected.get(), found = found.get(), "rows at the end of a log are gone");
+        tracing::warn!(
+            ?partition,
+            expected = expected.get(),
+            found = found.get(),
+            "records at the end of a partition were deleted outside the gateway; their offsets will not be reused"
+        );
         self.state
             .statements
             .raise_next_seq()

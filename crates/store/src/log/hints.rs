@@ -90,7 +90,7 @@ impl Log {
         loop {
             let payloads = payloads(self.cluster.channel().origin(), &self.state.hints.take().await);
             if let Err(error) = self.send(&payloads).await {
-                tracing::debug!(%error, "other gateways find what was appended at their next tick");
+                tracing::debug!(%error, "NOTIFY failed; other gateways will find the new records at their next poll");
             }
             sleep(GATHER).await;
         }
@@ -125,7 +125,7 @@ impl Log {
                 Err(error) => {
                     if !std::mem::replace(&mut is_told, true) {
                         let tick_ms = self.db.config().poll_interval.as_millis() as u64;
-                        tracing::warn!(%error, tick_ms, "no hints of other gateways; each tick looks for their records");
+                        tracing::warn!(%error, tick_ms, "LISTEN failed; polling for records written by other gateways");
                     }
                     sleep(pauses.next_delay()).await;
                 }
@@ -136,7 +136,7 @@ impl Log {
     async fn listen_for_a_term(&self, is_told: &mut bool) -> Result<(), StoreError> {
         let mut listener = self.listener().await?;
         if std::mem::take(is_told) {
-            tracing::info!("hints of other gateways arrive again");
+            tracing::info!("LISTEN restored; receiving notifications from other gateways again");
         }
         let listening = async {
             loop {
@@ -162,14 +162,18 @@ impl Log {
         };
         match timeout(ECHO, echo).await {
             Ok(heard) => heard.map(|()| listener),
-            Err(_) => Err(StoreError::Unavailable("the session that listens does not hear itself".to_owned())),
+            Err(_) => Err(StoreError::Unavailable(
+                "the LISTEN connection did not receive a test notification; behind a connection pooler, set \
+                 --direct-database-url"
+                    .to_owned(),
+            )),
         }
     }
 
     /// Takes the next hint; `true`: it is this gateway's own.
     async fn hear(&self, listener: &mut PgListener) -> Result<bool, StoreError> {
         let Some(notification) = listener.try_recv().await? else {
-            return Err(StoreError::Unavailable("the session that listens was lost".to_owned()));
+            return Err(StoreError::Unavailable("the LISTEN connection was lost".to_owned()));
         };
         let hint = Hint::parse(notification.payload(), self.cluster.channel().origin());
         if !hint.is_own {
@@ -187,7 +191,7 @@ impl Log {
         if !watched.is_empty()
             && let Err(error) = self.ends(&watched).await
         {
-            tracing::debug!(%error, "what others appended is looked for at the next tick");
+            tracing::debug!(%error, "cannot refresh log end offsets after a notification; retrying at the next poll");
         }
     }
 }

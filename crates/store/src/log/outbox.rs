@@ -67,7 +67,7 @@ impl Log {
         }
         match refused {
             Some((PartitionKey { topic_id, partition_id }, reason)) if appended.is_empty() => {
-                Err(StoreError::Refused(format!("{reason} (topic {topic_id}, partition {partition_id})")))
+                Err(StoreError::Refused(format!("{reason} (topic ID {topic_id}, partition {partition_id})")))
             }
             _ => Ok(appended),
         }

@@ -123,7 +123,10 @@ impl Log {
                 Ok(()) => failures = 0,
                 Err(error) => {
                     if failures.is_multiple_of(QUIET_FAILURES) {
-                        tracing::warn!(%error, "cannot see what others append");
+                        tracing::warn!(
+                            %error,
+                            "cannot poll for new records; records from other gateways and pgQueue clients are delayed"
+                        );
                     }
                     failures += 1;
                     insert_watch.settling = Settling::Drawn;

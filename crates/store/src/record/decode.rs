@@ -38,7 +38,7 @@ impl<'r> Segment<'r> {
         let (batch, rest) = BatchView::parse(payload).map_err(|error| corrupt(last_seq, &error))?;
         let last_delta = i64::from(batch.header().last_offset_delta);
         if !rest.is_empty() || !(0..last_seq.get()).contains(&last_delta) {
-            return Err(corrupt(last_seq, &"it is no whole batch of the log"));
+            return Err(corrupt(last_seq, &"the payload has trailing bytes or an invalid last offset delta"));
         }
         Ok(Self::new(last_seq.plus(-last_delta), batch))
     }
@@ -65,7 +65,7 @@ impl<'r> Segment<'r> {
 }
 
 fn corrupt(last_seq: Seq, reason: &dyn Display) -> StoreError {
-    StoreError::Corrupt(format!("record batch of seq {}: {reason}", last_seq.get()))
+    StoreError::Corrupt(format!("record batch at enqueue_seq {}: {reason}", last_seq.get()))
 }
 
 impl Stored<'_> {

@@ -17,8 +17,9 @@ use crate::{database::Encoding, offset::Seq, partition::PartitionKey};
 /// `payload_compression` of the rows that the gateway writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum PayloadCompression {
+    /// No compression by the gateway
     None,
-    /// Raw snappy blocks, pgQueue's codec 1
+    /// Raw Snappy blocks (payload_compression = 1 in pgQueue)
     Snappy,
 }
 

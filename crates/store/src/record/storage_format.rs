@@ -6,9 +6,9 @@ pub const STORAGE_FORMAT: &str = "pgqueue.storage.format";
 /// What the rows of a topic are (storage.md D14).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum StorageFormat {
-    /// A row for each record, which SQL and pgQueue's clients read
+    /// One row per record, readable by Kafka, SQL and pgQueue clients
     Rows,
-    /// A row for each record batch, as its producer sent it: several times as fast to write, for Kafka's clients alone
+    /// One row per record batch; faster to write, but not readable by pgQueue clients
     Batches,
 }
 

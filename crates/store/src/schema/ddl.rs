@@ -41,10 +41,18 @@ pub(crate) async fn in_transaction(
             Err(StoreError::Contended(reason)) => {
                 let pause = backoff.next_delay();
                 if Instant::now() + pause > deadline {
-                    let reason = format!("gave up after {:?}: {reason}", limits.give_up_after);
+                    let reason = format!(
+                        "could not acquire a lock within {:?}: {reason}; check pg_stat_activity for long-running \
+                         transactions",
+                        limits.give_up_after
+                    );
                     return Err(StoreError::Contended(reason));
                 }
-                tracing::info!(%reason, ?pause, "a change of the schema waits for others");
+                tracing::info!(
+                    %reason,
+                    ?pause,
+                    "a schema change is waiting for a lock held by another session; retrying"
+                );
                 tokio::time::sleep(pause).await;
             }
             result => return result,

@@ -18,7 +18,12 @@ pub(super) async fn ensure(connection: &mut PgConnection, tables: &Tables) -> Re
     for row in lacking.fetch_all(&mut *connection).await? {
         let relation: String = row.try_get("relation")?;
         if let Err(error) = ddl::in_transaction(connection, &statement(tables, &relation), once).await {
-            tracing::info!(%relation, %error, "no replica identity yet; while it is published, nothing can be deleted there");
+            tracing::info!(
+                %relation,
+                %error,
+                "cannot set the table's replica identity; if it is in a publication, deletes fail until a later \
+                 maintenance run sets it"
+            );
             break;
         }
     }

@@ -22,7 +22,8 @@ impl Security {
         if !asks_for_it {
             tracing::warn!(
                 role,
-                "Postgres lets this role in without its password (pg_hba.conf), and so the gateway does not"
+                "authentication rejected because PostgreSQL accepts any password for this role; require password \
+                 authentication for it in pg_hba.conf"
             );
         }
         Ok(asks_for_it)
@@ -38,7 +39,11 @@ impl Security {
         match act_as(&mut transaction, role).await {
             Ok(()) => Ok(true),
             Err(StoreError::Forbidden(reason)) => {
-                tracing::warn!(role, reason, "the gateway's role is not a member of this one (GRANT … TO …)");
+                tracing::warn!(
+                    role,
+                    reason,
+                    "the gateway cannot switch to the client's database role; run GRANT <role> TO <gateway role>"
+                );
                 Ok(false)
             }
             Err(error) => Err(error),

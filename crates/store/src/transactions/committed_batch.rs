@@ -32,12 +32,18 @@ pub(super) struct CommittedBatch {
 impl CommittedBatch {
     pub(super) async fn read(db: &Database, row: &PgRow, columns: &RecordColumns) -> Result<Self, StoreError> {
         let Stored::Segment(segment) = columns.decode(row)? else {
-            return Err(StoreError::Corrupt("a record where a transaction has a batch".to_owned()));
+            return Err(StoreError::Corrupt(
+                "expected a record batch in the transaction but found a single record".to_owned(),
+            ));
         };
         let bytes = segment.batch.bytes().len().saturating_add(segment.batch.decompressed_size_hint());
         let mut memory = None;
         if let Some(limits) = db.contention().limits.get().filter(|_| bytes >= MIN_COUNTED_BYTES) {
-            let exhausted = |_| StoreError::Contended("other commits are using --produce-memory-bytes".to_owned());
+            let exhausted = |_| {
+                StoreError::Contended(
+                    "other transaction commits are using the memory allowed by --produce-memory-bytes".to_owned(),
+                )
+            };
             memory = Some(timeout(MAX_MEMORY_WAIT, limits.reserve_for_commit(bytes)).await.map_err(exhausted)?);
         }
         let old = of_segment(row, &segment)?;

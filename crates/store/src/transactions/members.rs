@@ -99,7 +99,9 @@ impl Transactions {
         match noted.rows_affected() == written.len() as u64 {
             true => Ok(()),
             // It ended, and the next one began, between the look and the lock.
-            false => Err(StoreError::Contended("a transaction has changed meanwhile".to_owned())),
+            false => Err(StoreError::Contended(
+                "the producer's transaction ended while its records were being written".to_owned(),
+            )),
         }
     }
 }

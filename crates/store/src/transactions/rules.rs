@@ -25,11 +25,11 @@ pub enum TransactionState {
 
 #[derive(Debug, thiserror::Error)]
 pub enum TransactionError {
-    #[error("the producer id does not belong to the transactional id")]
+    #[error("the producer ID is not assigned to this transactional ID")]
     UnknownProducer,
-    #[error("a newer producer has the transactional id")]
+    #[error("the producer was fenced by a newer producer with the same transactional ID")]
     Fenced,
-    #[error("that cannot be done in this state of the transaction")]
+    #[error("the operation is not valid in the transaction's current state")]
     InvalidState,
     /// Postgres does not take the records as rows, because of a constraint or a trigger of the database's owner.
     #[error("the transaction was aborted: {0}")]
@@ -90,7 +90,7 @@ impl TransactionState {
 
     pub(super) fn named(name: &str) -> Result<TransactionState, StoreError> {
         let found = TransactionState::ALL.into_iter().find(|state| state.name() == name);
-        found.ok_or_else(|| StoreError::Corrupt(format!("state {name} of a transaction")))
+        found.ok_or_else(|| StoreError::Corrupt(format!("unknown transaction state {name}")))
     }
 
     pub(super) fn complete(commits: bool) -> TransactionState {

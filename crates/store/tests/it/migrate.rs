@@ -225,7 +225,7 @@ async fn a_changed_script_is_refused_and_a_changed_function_replaced() {
 
     run(&mut sql, &format!("UPDATE {ledger} SET checksum = 'other' WHERE script LIKE 'V002%'")).await;
     let reason = refusal(database.store()).await;
-    assert!(reason.contains("V002__gateway.sql was applied with another content"), "{reason}");
+    assert!(reason.contains("checksum mismatch for migration V002__gateway.sql"), "{reason}");
     assert_eq!(database.store().schema.schema_status().await.unwrap().missing, [reason]);
 }
 
@@ -241,7 +241,7 @@ async fn the_schema_of_a_newer_gateway_is_left_as_it_is() {
         assert!(migrate(database.store()).await.applied.is_empty());
         let status = database.store().schema.schema_status().await.unwrap();
         status.require().unwrap();
-        assert_eq!(status.notes, [format!("migration {name} is of a newer gateway")]);
+        assert_eq!(status.notes, [format!("migration {name} was applied by a newer gateway version")]);
     }
 }
 
@@ -379,7 +379,11 @@ async fn an_index_that_cannot_be_built_now_is_built_later() {
 
     let status = database.store().schema.schema_status().await.unwrap();
     status.require().expect("works without");
-    assert_eq!(status.notes, ["an index of message is still being built"]);
+    assert_eq!(
+        status.notes,
+        ["an index on the message table is incomplete; some queries are slower until a gateway or \
+          pgqueue-gateway migrate finishes building it"]
+    );
     assert!(database.store().schema.build_indexes().await.unwrap());
     producer_index_is_everywhere(&mut sql).await;
     assert!(database.store().schema.schema_status().await.unwrap().notes.is_empty());

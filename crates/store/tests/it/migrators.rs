@@ -32,7 +32,8 @@ async fn a_long_reader_delays_the_migration_but_not_the_other_clients() {
     });
     let gave_up = store_that_migrates_within(&database, Duration::from_secs(2)).schema.migrate().await.unwrap_err();
     assert!(matches!(gave_up, StoreError::Contended(_)), "{gave_up}");
-    assert!(gave_up.to_string().contains("columns of message"), "{gave_up}");
+    let step = r#"V002__gateway.sql, step 1 (ALTER TABLE "queue".metadata_queue_message"#;
+    assert!(gave_up.to_string().contains(step), "{gave_up}");
     let longest = writing.await.unwrap();
     assert!(longest < Duration::from_millis(1500), "a writer waited {longest:?}");
 
@@ -73,7 +74,7 @@ async fn what_is_not_pgqueue_is_refused_in_words() {
     let drop = "DROP TABLE queue.metadata_queue_consumer_registration";
     refused(&mut sql, drop, "aggressive_retention").await;
     run(&mut sql, "ALTER TABLE queue.metadata_queue_topic RENAME COLUMN other TO aggressive_retention").await;
-    refused(&mut sql, "SELECT 1", "no table …_consumer_registration").await;
+    refused(&mut sql, "SELECT 1", "table metadata_queue_consumer_registration does not exist").await;
 
     let plain = TestDatabase::empty().await;
     let mut sql = plain.connection().await;
@@ -86,12 +87,15 @@ async fn what_is_not_pgqueue_is_refused_in_words() {
 async fn a_start_without_migration_is_told_what_is_missing() {
     let database = TestDatabase::empty().await;
     let missing = async || database.store().schema.schema_status().await.unwrap().missing;
-    assert_eq!(missing().await, ["schema queue does not exist: run migrate"]);
+    assert_eq!(missing().await, ["schema queue does not exist; run pgqueue-gateway migrate"]);
     let mut sql = database.connection().await;
     run(&mut sql, "CREATE SCHEMA queue").await;
-    assert_eq!(missing().await, ["schema queue has no tables with the prefix metadata_queue: run migrate"]);
+    assert_eq!(
+        missing().await,
+        ["schema queue has no tables with the prefix metadata_queue; run pgqueue-gateway migrate"]
+    );
     run(&mut sql, &DATAHUB_MADE.replace("CREATE SCHEMA queue;", "")).await;
-    let not_applied = |script: &str| format!("migration {script} is not applied: run migrate");
+    let not_applied = |script: &str| format!("migration {script} is not applied; run pgqueue-gateway migrate");
     assert_eq!(missing().await, SCRIPTS[1..].iter().map(|script| not_applied(script)).collect::<Vec<_>>());
     migrate(database.store()).await;
     assert!(missing().await.is_empty());
@@ -102,7 +106,7 @@ async fn a_start_without_migration_is_told_what_is_missing() {
     for partition in partitions.await {
         run(&mut sql, &format!("DROP TABLE {partition} CASCADE")).await;
     }
-    assert!(missing().await[0].starts_with("no time partition of message takes rows of now"));
+    assert!(missing().await[0].starts_with("the message table has no partition for the current time"));
 }
 
 #[tokio::test]

@@ -156,10 +156,10 @@ async fn what_no_topic_can_take_is_refused_at_once_or_goes_with_its_topic() {
     let mut sql = database.connection().await;
     run(&mut sql, r#"UPDATE queue.metadata_queue_topic SET kafka_config = '{"cleanup.policy": "compact"}'"#).await;
     for (arguments, reason) in [
-        ("'nothing', 'key', 'value'", "there is no topic nothing"),
-        ("'log', 'key', 'value', NULL, 1", "there is no partition 1 of the topic log"),
-        ("'log', 'key', 'value', '\"text\"'", "headers are an object of texts"),
-        ("'log', NULL, 'value'", "records of the topic log need a key, as it is compacted"),
+        ("'nothing', 'key', 'value'", "topic \"nothing\" does not exist"),
+        ("'log', 'key', 'value', NULL, 1", "partition 1 of topic \"log\" does not exist"),
+        ("'log', 'key', 'value', '\"text\"'", "headers must be a JSON object"),
+        ("'log', NULL, 'value'", "compacted topic \"log\" requires a record key"),
     ] {
         let statement = format!("SELECT queue.metadata_queue_send({arguments})");
         let error = sqlx::raw_sql(sqlx::AssertSqlSafe(statement)).execute(&mut sql).await.unwrap_err();
@@ -231,7 +231,7 @@ async fn a_trigger_of_a_replica_may_send_and_nobody_more_than_a_topic_takes() {
     let limit = r#"UPDATE queue.metadata_queue_topic SET kafka_config = '{"max.message.bytes": "10"}'"#;
     run(&mut sql, limit).await;
     let sent = sqlx::raw_sql("SELECT queue.metadata_queue_send('log', 'key', 'far too large')").execute(&mut sql).await;
-    assert!(sent.unwrap_err().to_string().contains("at most 10 bytes"));
+    assert!(sent.unwrap_err().to_string().contains("the maximum is 10 bytes"));
 }
 
 /// A statement that names a time partition fires no trigger of the message table.

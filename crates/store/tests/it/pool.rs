@@ -144,7 +144,7 @@ async fn appends_are_read_committed_whatever_the_default_of_the_database() {
     run(&mut connection, "BEGIN ISOLATION LEVEL REPEATABLE READ").await;
     let locks = "SELECT queue.metadata_queue_kafka_lock_partitions('{1}', '{0}', '{1}')";
     let refused = sqlx::query(locks).execute(&mut *connection).await.unwrap_err();
-    assert!(refused.to_string().contains("needs READ COMMITTED"), "{refused}");
+    assert!(refused.to_string().contains("requires READ COMMITTED"), "{refused}");
 }
 
 /// A small managed server may give less than --db-max-connections.

@@ -24,7 +24,7 @@ async fn row_security_that_hides_rows_is_told() {
     let (topic, message) = ("queue.metadata_queue_topic", "queue.metadata_queue_message");
     run(&mut sql, &format!("ALTER TABLE {topic} ENABLE ROW LEVEL SECURITY")).await;
     let told = missing().await;
-    assert!(told.contains("row security hides rows") && told.contains(&role) && told.ends_with(topic), "{told}");
+    assert!(told.contains("row-level security hides rows") && told.contains(&role) && told.ends_with(topic), "{told}");
     run(&mut sql, &format!("CREATE POLICY a_part ON {topic} USING (topic_name LIKE 'a%')")).await;
     assert!(missing().await.ends_with(topic));
     run(&mut sql, &format!("CREATE POLICY every ON {topic} TO {role} USING (true)")).await;

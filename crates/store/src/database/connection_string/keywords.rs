@@ -84,14 +84,14 @@ pub(super) fn canonical(name: &str, value: &str) -> Result<(String, String), Str
 
 fn rejection(name: &str) -> String {
     let remedy = match name {
-        "ssl" | "requiressl" => "write sslmode=require or sslmode=disable instead",
+        "ssl" | "requiressl" => "use sslmode=require or sslmode=disable instead",
         "replication" | "sslkeylogfile" => "remove it",
-        "scram_client_key" | "scram_server_key" => "write password=PASSWORD instead",
+        "scram_client_key" | "scram_server_key" => "use password=PASSWORD instead",
         "sslfactory" | "sslhostnameverifier" | "socketFactory" => {
-            "it names a Java class; write sslmode=verify-full&sslrootcert=FILE instead"
+            "it names a Java class; use sslmode=verify-full&sslrootcert=FILE instead"
         }
         _ if name.starts_with("oauth_") => "remove it and supply a password or token with --database-password-command",
-        _ => return format!("the parameter {name} is not known; correct its spelling or remove it"),
+        _ => return format!("unknown parameter {name}; correct its spelling or remove it"),
     };
     format!("the parameter {name} is not supported: {remedy}")
 }

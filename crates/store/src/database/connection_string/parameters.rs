@@ -56,7 +56,8 @@ impl Parameters {
     }
 
     pub(super) fn number<T: FromStr>(&self, name: &str) -> Result<Option<T>, String> {
-        let parse = |value: &str| value.trim().parse().map_err(|_| format!("invalid {name}={value}: write an integer"));
+        let parse =
+            |value: &str| value.trim().parse().map_err(|_| format!("invalid {name}={value}: must be an integer"));
         self.get(name).map(parse).transpose()
     }
 
@@ -66,7 +67,7 @@ impl Parameters {
         let chosen = choices.iter().find(|(choice, _)| choice.eq_ignore_ascii_case(value));
         chosen.map(|(_, meaning)| Some(*meaning)).ok_or_else(|| {
             let valid: Vec<String> = choices.iter().map(|(choice, _)| format!("{name}={choice}")).collect();
-            format!("{name}={value} is not supported; write {}", valid.join(" or "))
+            format!("{name}={value} is not supported; use {}", valid.join(" or "))
         })
     }
 

@@ -24,7 +24,7 @@ pub(super) fn find(path: &Path, hosts: &[&str], others: [&str; 3]) -> Result<Str
     text.trim_start_matches('\u{feff}')
         .split(['\r', '\n'])
         .find_map(password)
-        .ok_or_else(|| in_file(&"no line matches"))
+        .ok_or_else(|| in_file(&"no entry matches the host, port, database and user"))
 }
 
 fn fields(line: &str) -> Vec<String> {

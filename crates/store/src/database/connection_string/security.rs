@@ -70,14 +70,14 @@ impl TlsOptions {
         let default_mode = if system_roots { SslMode::VerifyFull } else { SslMode::Prefer };
         let mode = parameters.choice("sslmode", &SSL_MODES)?.unwrap_or(default_mode);
         if system_roots && mode != SslMode::VerifyFull {
-            return Err("sslrootcert=system needs host name verification; write sslmode=verify-full".to_owned());
+            return Err("sslrootcert=system requires host name verification; use sslmode=verify-full".to_owned());
         }
         let direct = parameters.choice("sslnegotiation", &[("postgres", false), ("direct", true)])?.unwrap_or(false);
         if direct && mode < SslMode::Require {
-            return Err("sslnegotiation=direct needs TLS; write sslmode=require or sslmode=verify-full".to_owned());
+            return Err("sslnegotiation=direct requires TLS; use sslmode=require or sslmode=verify-full".to_owned());
         }
         if parameters.choice("gssencmode", &[("disable", false), ("prefer", false), ("require", true)])? == Some(true) {
-            return Err("gssencmode=require is not supported; write gssencmode=disable and sslmode=verify-full".into());
+            return Err("gssencmode=require is not supported; use gssencmode=disable and sslmode=verify-full".into());
         }
         let (min_version, max_version) = versions(parameters)?;
         Ok(TlsOptions {
@@ -104,7 +104,10 @@ fn versions(parameters: &Parameters) -> Result<(SslVersion, SslVersion), String>
     let min: usize = parameters.choice("ssl_min_protocol_version", &names)?.unwrap_or(2);
     let max = parameters.choice("ssl_max_protocol_version", &names)?.unwrap_or(3);
     if min > max {
-        return Err(format!("no TLS version is allowed; write ssl_max_protocol_version={}", names[min].0));
+        return Err(format!(
+            "the maximum TLS version is below the minimum; use ssl_max_protocol_version={}",
+            names[min].0
+        ));
     }
     Ok((versions[min], versions[max]))
 }
@@ -132,7 +135,7 @@ impl AuthMethod {
     }
 
     pub(super) fn allowed(parameters: &Parameters) -> Result<Vec<AuthMethod>, String> {
-        let invalid = |reason: &str| format!("require_auth {reason}; write, for example, require_auth=scram-sha-256");
+        let invalid = |reason: &str| format!("require_auth {reason}; use, for example, require_auth=scram-sha-256");
         let entries = parameters.list("require_auth");
         let negated = entries.first().is_none_or(|entry| entry.starts_with('!'));
         let mut names = Vec::new();

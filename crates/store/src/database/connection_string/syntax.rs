@@ -37,7 +37,7 @@ fn url(text: &str) -> Result<Pairs, String> {
         }
     }
     for parameter in query.split('&').filter(|parameter| !parameter.is_empty()) {
-        let (name, value) = parameter.split_once('=').ok_or("a query parameter has no value; write name=value")?;
+        let (name, value) = parameter.split_once('=').ok_or("a query parameter has no value; use name=value")?;
         // Form encoders write the spaces between server options as plus signs.
         let value = if name.starts_with("options") { decode(&value.replace('+', " ")) } else { decode(value) };
         pairs.push((decode(name)?, value?));

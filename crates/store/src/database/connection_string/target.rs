@@ -94,11 +94,15 @@ impl Target {
         parameters.choice("min_protocol_version", &[("3.0", ())])?;
         let [hosts, addresses, ports] = ["host", "hostaddr", "port"].map(|name| parameters.list(name));
         if !hosts.is_empty() && !addresses.is_empty() && hosts.len() != addresses.len() {
-            return Err(format!("{} hostaddr values for {} hosts", addresses.len(), hosts.len()));
+            return Err(format!(
+                "{} hostaddr values for {} hosts; specify one hostaddr per host",
+                addresses.len(),
+                hosts.len()
+            ));
         }
         let count = hosts.len().max(addresses.len()).max(1);
         if ports.len() > 1 && ports.len() != count {
-            return Err(format!("{} ports for {count} hosts", ports.len()));
+            return Err(format!("{} ports for {count} hosts; specify a single port or one per host", ports.len()));
         }
         let target = |index: usize| {
             let (host, own_port) = split_port(hosts.get(index).unwrap_or(&""));
@@ -111,7 +115,7 @@ impl Target {
     fn new(parameters: &Parameters, host: &str, hostaddr: &str, port: u16) -> Result<Target, String> {
         let (host, address) = locate(host, hostaddr, port)?;
         let user = parameters.owned("user").or_else(|| Some(User::from_uid(Uid::effective()).ok()??.name));
-        let user = user.ok_or("the operating system user has no name; write user=ROLE")?;
+        let user = user.ok_or("cannot determine the operating system user name; add user=ROLE")?;
         Ok(Target {
             address,
             host,
@@ -150,12 +154,12 @@ impl fmt::Display for Target {
 /// The error omits the value, which is part of the password if that contains an unescaped slash.
 fn parse_port(text: &str) -> Result<u16, &'static str> {
     let port = if text.is_empty() { Some(5432) } else { text.trim().parse().ok().filter(|port| *port != 0) };
-    port.ok_or("invalid port: write a number from 1 to 65535, and write a slash in the password as %2F")
+    port.ok_or("invalid port: must be a number from 1 to 65535; if the password contains a slash, encode it as %2F")
 }
 
 fn locate(host: &str, hostaddr: &str, port: u16) -> Result<(String, Address), String> {
     if !hostaddr.is_empty() {
-        hostaddr.parse::<IpAddr>().map_err(|_| format!("hostaddr is not an IP address; write host={hostaddr}"))?;
+        hostaddr.parse::<IpAddr>().map_err(|_| format!("hostaddr is not an IP address; use host={hostaddr}"))?;
         return Ok((if host.is_empty() { hostaddr } else { host }.to_owned(), Address::Tcp(hostaddr.to_owned())));
     }
     let socket = |directory: &str| format!("{directory}/.s.PGSQL.{port}");

@@ -55,8 +55,8 @@ fn errors_name_the_cause_and_never_the_password() {
         ("postgres://a,b:x/db", "invalid port"),
         ("postgres://a,b/db?target_session_attrs=standby", "needs the primary"),
         ("postgres://a/db?target_session_attrs=read-only", "needs the primary"),
-        ("postgres://a/db?sslmod=require", "sslmod is not known"),
-        ("host=a scram_client_key=secret", "write password="),
+        ("postgres://a/db?sslmod=require", "unknown parameter sslmod;"),
+        ("host=a scram_client_key=secret", "use password="),
     ] {
         let error = targets(text).err().expect(text);
         assert!(error.contains(reason) && !error.contains("secret"), "{text}: {error}");

@@ -59,9 +59,9 @@ fn permitted_method(code: u32, target: &Target) -> Result<AuthMethod, String> {
         _ => return Err(unsupported_method()),
     };
     let remedy = if !target.auth_methods.contains(&method) {
-        format!("require_auth excludes; change pg_hba.conf or write require_auth={}", method.name())
+        format!("require_auth excludes; change pg_hba.conf or use require_auth={}", method.name())
     } else if target.channel_binding == BindingPolicy::Require && method != AuthMethod::Scram {
-        "has no channel binding; use scram-sha-256 in pg_hba.conf or write channel_binding=prefer".to_owned()
+        "has no channel binding; use scram-sha-256 in pg_hba.conf or use channel_binding=prefer".to_owned()
     } else {
         return Ok(method);
     };
@@ -81,8 +81,8 @@ fn choose_mechanism(
     match binding.filter(|_| policy != BindingPolicy::Disable) {
         Some(hash) if offers(SCRAM_SHA_256_PLUS) => Ok((SCRAM_SHA_256_PLUS, Binding::Certificate(hash))),
         _ if policy == BindingPolicy::Require => Err(ConnectError::Parameter(
-            "channel_binding=require needs TLS and a server that offers SCRAM-SHA-256-PLUS; \
-             otherwise write channel_binding=prefer and sslmode=verify-full"
+            "channel_binding=require needs TLS and a server that offers SCRAM-SHA-256-PLUS; otherwise use \
+             channel_binding=prefer and sslmode=verify-full"
                 .to_owned(),
         )),
         _ if !offers(SCRAM_SHA_256) => Err(ConnectError::Parameter(unsupported_method())),

@@ -99,7 +99,7 @@ async fn responses(
                 // The server goes on to report success, although no standby has the commit.
                 b'N' if field(frames.body(&frame), b'R') == "SyncRepWaitForLSN" => {
                     return Err(io::Error::other(
-                        "the wait for a synchronous standby was cancelled; the commit is not acknowledged",
+                        "the wait for a synchronous standby was canceled; the commit is not acknowledged",
                     ));
                 }
                 _ => {}

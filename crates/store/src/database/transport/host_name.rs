@@ -22,8 +22,8 @@ pub(super) fn verify(certificate: &X509Ref, host: &str) -> Result<(), String> {
     }
     names.extend(addresses.iter().map(IpAddr::to_string));
     Err(format!(
-        "the server's certificate is for {names:?}, not for {host}; use one of these names as the host, \
-         or write sslmode=verify-ca and sslrootcert=FILE"
+        "the server's certificate is for {names:?}, not for {host}; use one of these names as the host, or set \
+         sslmode=verify-ca and sslrootcert=FILE"
     ))
 }
 

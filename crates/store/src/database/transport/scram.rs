@@ -51,7 +51,8 @@ impl Scram {
         let (nonce, salt, iterations) = self.parse(&challenge).ok_or_else(protocol_violation)?;
         if iterations.get() > MAX_ITERATIONS {
             return Err(io::Error::other(format!(
-                "set the password again with scram_iterations below {MAX_ITERATIONS}"
+                "the server requires too many SCRAM iterations ({iterations}); set the password again with \
+                 scram_iterations below {MAX_ITERATIONS}"
             )));
         }
         // PostgreSQL uses a password unchanged if SASLprep rejects it.

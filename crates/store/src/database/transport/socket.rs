@@ -14,7 +14,10 @@ pub(super) async fn tcp(address: SocketAddr, options: &SocketOptions) -> io::Res
     stream.set_nodelay(true)?;
     // Some sandboxed kernels lack these options.
     if let Err(error) = set_timeouts(&SockRef::from(&stream), options) {
-        tracing::warn!(%error, "cannot set TCP keep-alive options; an unreachable PostgreSQL server is detected late");
+        tracing::warn!(
+            %error,
+            "cannot set TCP keepalive options; detecting an unreachable PostgreSQL server will take longer"
+        );
     }
     Ok(stream)
 }

@@ -31,7 +31,7 @@ pub(super) async fn connect(target: &Target) -> Result<Stream, ConnectError> {
             return within_timeout(target, attempt).await;
         }
     };
-    let mut result = Err(io::Error::other("the host name has no address").into());
+    let mut result = Err(io::Error::other("the host name did not resolve to any address").into());
     for address in lookup_host((host, target.port)).await? {
         result = within_timeout(target, negotiate(address, target)).await;
         if !matches!(result, Err(ConnectError::Io(_))) {
@@ -53,7 +53,7 @@ async fn negotiate(address: SocketAddr, target: &Target) -> Result<Stream, Conne
     let mode = target.tls.mode;
     let (socket, encrypt) = open(address, target, mode >= SslMode::Prefer).await?;
     if !encrypt && mode >= SslMode::Require {
-        let reason = "the server does not support TLS; set ssl = on there, or write sslmode=disable";
+        let reason = "the server does not support TLS; set ssl = on in PostgreSQL, or use sslmode=disable";
         return Err(ConnectError::Parameter(reason.to_owned()));
     }
     let has_alternative = mode == SslMode::Allow || (mode == SslMode::Prefer && encrypt);
@@ -64,7 +64,11 @@ async fn negotiate(address: SocketAddr, target: &Target) -> Result<Stream, Conne
     let (socket, encrypt) = open(address, target, !encrypt).await?;
     match secure_and_start(socket, target, encrypt).await {
         Ok(stream) if matches!(first_error, ConnectError::Handshake(_)) => {
-            tracing::warn!(server = %target, error = %first_error, "TLS failed; sslmode=prefer continues unencrypted");
+            tracing::warn!(
+                server = %target,
+                error = %first_error,
+                "the TLS connection to PostgreSQL failed; continuing unencrypted because sslmode is prefer"
+            );
             Ok(stream)
         }
         Err(_) if !encrypt => Err(first_error),

@@ -60,7 +60,7 @@ fn context(options: &TlsOptions) -> Result<(SslContext, Roots), ConnectError> {
 
 fn untrusted(reason: &str, roots: Roots) -> String {
     let hint = match roots {
-        Roots::System => "checked against the system's CAs; for a private CA write sslrootcert=FILE",
+        Roots::System => "checked against the system's CAs; for a private CA, use sslrootcert=FILE",
         _ => "checked against sslrootcert, by default ~/.postgresql/root.crt",
     };
     format!("the server's certificate is not trusted: {reason} ({hint})")
@@ -73,7 +73,7 @@ fn inspect(ssl: &SslRef, target: &Target, roots: Roots) -> Result<Option<Vec<u8>
         host_name::verify(&certificate, &target.host)?;
     }
     if target.tls.direct && ssl.selected_alpn_protocol() != Some(&ALPN[1..]) {
-        return Err("the server does not support direct TLS; write sslnegotiation=postgres".to_owned());
+        return Err("the server does not support direct TLS; use sslnegotiation=postgres".to_owned());
     }
     Ok(certificate_hash(&certificate))
 }

@@ -102,7 +102,7 @@ impl Groups {
                 Outcome::HasAcked => {}
             }
         }
-        Err(StoreError::Other("a commit that removes acknowledged leases has met some".to_owned()))
+        Err(StoreError::Other("the offset commit could not remove the group's acknowledged pgQueue leases".to_owned()))
     }
 
     async fn store_offsets(

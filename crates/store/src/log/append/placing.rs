@@ -136,14 +136,14 @@ impl Placing {
                 Placed::Write(first_seq) => Ok(appended(first_seq.offset(), at.time_ms)),
                 Placed::Repeat(stored) => Ok(appended(stored.base_offset, stored.append_time)),
                 Placed::OutOfOrder => Err(AppendError::OutOfOrderSequence),
-                Placed::TooEarly => Err(contended("the producer's batch before this one is to be sent again")),
+                Placed::TooEarly => Err(contended("the producer must retry its previous batch first")),
                 Placed::StaleEpoch => Err(AppendError::StaleProducerEpoch),
                 Placed::UnknownPartition => Err(AppendError::UnknownPartition),
                 Placed::Refused(refusal) => Err(match refusal {
                     Refusal::UnknownProducer => AppendError::UnknownProducer,
                     Refusal::Fenced => AppendError::StaleProducerEpoch,
                     Refusal::NotAdded => AppendError::NotInTransaction,
-                    Refusal::Ending => contended("the producer's transaction is being ended"),
+                    Refusal::Ending => contended("the producer's transaction is being committed or aborted"),
                 }),
             }
         };

@@ -44,6 +44,8 @@ impl Log {
 /// A panic is a bug, but not the end of the writer: what it had taken is given back by its drop.
 async fn supervise(log: Log, line: Option<Line>) {
     while AssertUnwindSafe(writer::run(log.clone(), line)).catch_unwind().await.is_err() {
-        tracing::error!("a writer panicked and is started again; its producers are told to try again");
+        tracing::error!(
+            "an append writer panicked and is being restarted; the affected producers receive a retriable error"
+        );
     }
 }

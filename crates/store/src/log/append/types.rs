@@ -55,15 +55,15 @@ pub struct Appended {
 
 #[derive(Debug, thiserror::Error)]
 pub enum AppendError {
-    #[error("the topic or the partition does not exist")]
+    #[error("the topic or partition does not exist")]
     UnknownPartition,
-    #[error("the sequence number does not follow the producer's last one")]
+    #[error("the batch's sequence number is out of order for this producer")]
     OutOfOrderSequence,
-    #[error("a newer epoch of this producer has written to the partition")]
+    #[error("the producer is fenced: a newer producer epoch has written to the partition")]
     StaleProducerEpoch,
-    #[error("the producer id belongs to no transactional id")]
+    #[error("the producer ID is not assigned to a transactional ID")]
     UnknownProducer,
-    #[error("the partition is not part of the producer's transaction")]
+    #[error("the partition has not been added to the producer's transaction")]
     NotInTransaction,
     /// The outcome is unknown when the connection was lost at the commit; an idempotent producer's
     /// repeat finds out.

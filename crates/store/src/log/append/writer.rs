@@ -115,7 +115,9 @@ impl Writer {
         loop {
             if self.is_fenced(work) {
                 work.iter_mut().for_each(Work::take_queued);
-                return Err(StoreError::Unavailable("this gateway was frozen or its lease has expired".to_owned()));
+                return Err(StoreError::Unavailable(
+                    "the write was canceled because this gateway was suspended or its lease expired".to_owned(),
+                ));
             }
             let mut connection = self.connect().await?;
             let outcome = timeout(limit, self.write_on(&mut connection, work)).await;
@@ -198,7 +200,10 @@ impl Writer {
             }
             Err(error) => {
                 if self.backoff.is_none() {
-                    tracing::warn!(%error, "a writer has no connection to Postgres");
+                    tracing::warn!(
+                        %error,
+                        "an append writer cannot connect to PostgreSQL; its produce requests fail until it reconnects"
+                    );
                 }
                 // Whatever it is, it does not lie in what was to be written.
                 let error = match error {
@@ -219,10 +224,17 @@ impl Writer {
     /// Answers what is pending; returns the partitions of which more is to be written.
     fn refuse(&self, part: Vec<Work>, error: StoreError) -> Vec<Work> {
         if error.is_retriable() {
-            tracing::warn!(%error, "append failed; its producers are told to try again");
+            tracing::warn!(
+                %error,
+                "cannot write records to PostgreSQL; the affected producers receive a retriable error"
+            );
         } else {
             let partition = part.first().map(|item| item.partition);
-            tracing::warn!(%error, ?partition, "append refused; its producer is told so");
+            tracing::warn!(
+                %error,
+                ?partition,
+                "cannot write a record batch to PostgreSQL; the producer receives an error"
+            );
         }
         let error = Arc::new(error);
         let mut unfinished = Vec::new();
@@ -305,7 +317,10 @@ impl Writer {
         if is_memory_low {
             given_up.iter_mut().for_each(Work::take_queued);
         }
-        let reason = format!("another session has locked the partition, or a row that it needs, for {limit:?}");
+        let reason = format!(
+            "timed out after {limit:?} waiting for a lock that another session holds on the partition or a related \
+             row"
+        );
         self.refuse(given_up, StoreError::Contended(reason))
     }
 
@@ -339,7 +354,7 @@ fn written_rows(work: &[Work], outcomes: &[Outcome]) -> usize {
 /// Up to where logs with transactions are settled only a look after the commit can tell: one may have ended meanwhile.
 async fn look_at_ends(log: Log, partitions: Vec<PartitionKey>) {
     if let Err(error) = log.ends(&partitions).await {
-        tracing::debug!(%error, "the end of transactions is looked for at the next tick");
+        tracing::debug!(%error, "cannot refresh log end offsets after a write; retrying at the next poll");
     }
 }
 

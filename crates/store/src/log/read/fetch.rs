@@ -45,7 +45,7 @@ pub struct Fetched {
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// Below the start or above the end of the log.
-    #[error("the offset is outside of the log")]
+    #[error("the offset is out of range")]
     OffsetOutOfRange(LogEnd),
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -133,7 +133,10 @@ impl Log {
 
     async fn present_end(&self, partition: PartitionKey) -> Result<LogEnd, StoreError> {
         let found = self.ends(&[partition]).await?;
-        found.get(&partition).copied().ok_or_else(|| StoreError::Corrupt("no end for a partition".into()))
+        found
+            .get(&partition)
+            .copied()
+            .ok_or_else(|| StoreError::Corrupt("cannot determine the partition's log end offset".into()))
     }
 
     /// Asks for about as many rows as fit, by what the partition's rows were last seen to weigh, or what large ones do weigh,

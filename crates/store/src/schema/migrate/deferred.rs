@@ -87,7 +87,12 @@ pub(super) async fn build(db: &Database, connection: &mut PgConnection) -> Resul
         for partition in unindexed(connection, tables, &index).await? {
             match build_one(db, connection, &index, &partition).await {
                 Err(StoreError::Contended(reason)) => {
-                    tracing::info!(table = partition.table, %reason, "an index is built later");
+                    tracing::info!(
+                        table = partition.table,
+                        %reason,
+                        "index build postponed because another transaction is blocking it; some queries are slower \
+                         until it completes"
+                    );
                     return Ok(false);
                 }
                 result => result?,
@@ -107,7 +112,11 @@ async fn build_one(
     let schema = &tables.schema;
     // By oid: a name made of the partition's could be too long.
     let name = format!("{}_{}", index.name, partition.oid);
-    tracing::info!(table = partition.table, index = name, "building an index");
+    tracing::info!(
+        table = partition.table,
+        index = name,
+        "building an index on an existing time partition; this can take a while on a large table"
+    );
     // What an interrupted build left behind is of no use.
     let clear = format!("DROP INDEX IF EXISTS {schema}.{name}");
     ddl::in_transaction(connection, &clear, DdlLimits::default()).await?;

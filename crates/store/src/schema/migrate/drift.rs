@@ -86,7 +86,11 @@ async fn repair_locked(connection: &mut PgConnection, tables: &Tables) -> Result
         }
         if let Err(error) = ddl::in_transaction(connection, &drift.repair, DdlLimits { give_up_after }).await {
             timed_out |= matches!(error, StoreError::Contended(_));
-            tracing::warn!(%error, statement = drift.repair, "repairing schema drift failed");
+            tracing::warn!(
+                %error,
+                statement = drift.repair,
+                "cannot repair schema drift; run the statement as the object's owner"
+            );
         }
     }
     // REVOKE succeeds without effect when another role made the grant.

@@ -10,9 +10,9 @@ use crate::database::Tables;
 /// Which keys the pgQueue tables get when the gateway makes them (storage.md D5).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum SchemaProfile {
-    /// Only the keys that clients need; writes more than twice as fast
+    /// Only the indexes and constraints that clients need, for faster writes
     Lean,
-    /// The set that DataHub itself makes
+    /// The same indexes and constraints that DataHub creates
     Datahub,
 }
 
@@ -108,10 +108,13 @@ pub(super) static REPEATABLE: [Script; 23] = [
 ];
 
 /// Of the texts of [`REPEATABLE`], raised with each change, by which gateways of two versions at one database know whose are newer.
-const REVISION: u32 = 2;
+const REVISION: u32 = 3;
 
 /// What the ledger calls a revision. Like that of a numbered script, a name that a gateway does not know is of a newer one.
 const REVISION_NAME: &str = "V_functions_";
+
+/// The number of the last versioned script. V001 is not in [`VERSIONED`].
+pub(super) const SCHEMA_VERSION: usize = VERSIONED.len() + 1;
 
 pub(super) fn revision_name() -> String {
     format!("{REVISION_NAME}{REVISION}")
@@ -126,6 +129,7 @@ pub(super) fn is_known_revision(name: &str) -> bool {
 
 /// A part of a script that runs in a transaction of its own.
 pub(super) struct Step {
+    /// Identifies the step in errors and logs by its number and the start of its SQL.
     pub(super) title: String,
     pub(super) sql: String,
 }
@@ -144,14 +148,12 @@ impl Script {
     pub(super) fn steps(&self, tables: &Tables) -> Vec<Step> {
         let text = tables.fill_tokens(self.text);
         if !text.contains(STEP) {
-            return vec![Step::new(self.name, &text)];
+            return vec![Step::new(1, &text)];
         }
         let parts = text.split(STEP).skip(1);
         parts
-            .map(|part| {
-                let (title, sql) = part.split_once('\n').unwrap_or((part, ""));
-                Step::new(title, sql)
-            })
+            .zip(1..)
+            .map(|(part, number)| Step::new(number, part.split_once('\n').map_or("", |(_, sql)| sql)))
             .collect()
     }
 }
@@ -159,8 +161,10 @@ impl Script {
 const STEP: &str = "-- step: ";
 
 impl Step {
-    fn new(title: &str, sql: &str) -> Step {
-        Step { title: title.to_owned(), sql: sql.trim().trim_end_matches(';').to_owned() }
+    fn new(number: usize, sql: &str) -> Step {
+        let first_line = sql.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with("--"));
+        let start = first_line.and_then(|line| line.split(['(', ';']).next()).unwrap_or_default().trim_end();
+        Step { title: format!("step {number} ({start} ...)"), sql: sql.trim().trim_end_matches(';').to_owned() }
     }
 }
 
@@ -176,7 +180,7 @@ mod tests {
             let steps = script.steps(&tables);
             assert!(!steps.is_empty(), "{}", script.name);
             for step in steps {
-                assert!(!step.sql.is_empty() && !step.title.is_empty(), "{}", script.name);
+                assert!(!step.sql.is_empty() && !step.title.ends_with("( ...)"), "{}", script.name);
                 assert!(!step.sql.contains("__SCHEMA__") && !step.sql.contains("__PREFIX__"));
                 // Not every encoding of a database has more.
                 assert!(step.sql.is_ascii(), "{}, {}", script.name, step.title);
@@ -188,7 +192,7 @@ mod tests {
     fn a_change_of_the_functions_is_another_revision() {
         let all: String = REPEATABLE.iter().map(Script::checksum).collect();
         let now = Sha256::digest(all).iter().take(8).map(|byte| format!("{byte:02x}")).collect::<String>();
-        assert_eq!((REVISION, now.as_str()), (2, "0d7d4ee8bcf2118b"), "raise REVISION, and put both here");
+        assert_eq!((REVISION, now.as_str()), (3, "a2a76e9df98a93ac"), "raise REVISION, and put both here");
     }
 
     #[test]

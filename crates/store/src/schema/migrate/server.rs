@@ -14,7 +14,10 @@ pub(super) async fn hidden_rows(connection: &mut PgConnection, tables: &Tables) 
         .await?;
     let (user, tables): (String, Option<String>) = (row.try_get("user")?, row.try_get("tables")?);
     Ok(tables.map(|tables| {
-        format!("row security hides rows from user {user}: give it BYPASSRLS, or disable row security on {tables}")
+        format!(
+            "row-level security hides rows from role {user}; grant the role BYPASSRLS, or disable row-level security \
+             on {tables}"
+        )
     }))
 }
 
@@ -30,8 +33,8 @@ pub(super) async fn too_few_locks(
     let needed = count("locks")? * i64::from(connections);
     Ok((needed > most * sessions).then(|| {
         format!(
-            "{connections} connections that read {partitions} time partitions take {needed} locks, and the server \
-             has room for {}: raise max_locks_per_transaction from {most} to {}",
+            "{connections} connections that read {partitions} time partitions need {needed} locks, but PostgreSQL's \
+             lock table holds {}; raise max_locks_per_transaction from {most} to {}",
             most * sessions,
             needed / sessions + 1
         )

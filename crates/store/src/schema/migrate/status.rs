@@ -58,6 +58,7 @@ pub(super) struct Facts {
     server_version: String,
     server_version_num: i32,
     schema: String,
+    prefix: String,
     pub(super) has_schema: bool,
     pub(super) has_ledger: bool,
     /// Those that are built outside of the numbered scripts.
@@ -89,6 +90,7 @@ impl Facts {
             server_version: row.try_get("server_version")?,
             server_version_num: row.try_get("server_version_num")?,
             schema: tables.bare_schema().to_owned(),
+            prefix: tables.prefix.clone(),
             has_schema: row.try_get("has_schema")?,
             has_ledger,
             has_indexes: row.try_get("has_indexes")?,
@@ -129,13 +131,16 @@ impl Facts {
     /// What no migration can mend.
     fn obstacle(&self) -> Option<String> {
         if self.server_version_num < OLDEST_SERVER {
-            return Some(format!("PostgreSQL {} is too old: 14 or later is needed", self.server_version));
+            return Some(format!(
+                "PostgreSQL {} is not supported; upgrade to version 14 or later",
+                self.server_version
+            ));
         }
         for script in FIRST.into_iter().chain(&VERSIONED) {
             if self.is_applied(script) && !self.is_current(script) {
                 return Some(format!(
-                    "migration {} was applied with another content than this gateway has: it was \
-                     edited after its release, or the schema belongs to another build",
+                    "checksum mismatch for migration {}: the script applied to this database differs from the one in \
+                     this binary; use the gateway build that migrated the schema",
                     script.name
                 ));
             }
@@ -149,18 +154,27 @@ impl Facts {
 
     /// Something about the six tables that is not as storage.md section 1 says.
     fn flaw_of_tables(&self) -> Option<String> {
-        let schema = &self.schema;
+        let (schema, prefix) = (&self.schema, &self.prefix);
         for (table, expected) in COLUMNS {
             let Some(found) = self.columns.get(table) else {
-                return Some(format!("schema {schema} has some of the pgQueue tables but no table …_{table}"));
+                return Some(format!(
+                    "schema {schema} is incomplete: pgQueue table {prefix}_{table} does not exist; restore it, or \
+                     check --schema and --table-prefix"
+                ));
             };
             let lacks = |column: &&str| !found.iter().any(|name| name == column);
             if let Some(column) = expected.split_whitespace().find(lacks) {
-                return Some(format!("table …_{table} in schema {schema} has no column {column}"));
+                return Some(format!(
+                    "table {prefix}_{table} in schema {schema} has no column {column}, which pgQueue requires; check \
+                     --schema and --table-prefix"
+                ));
             }
         }
         if !self.has_time_partitions {
-            return Some(format!("table …_message in schema {schema} is not partitioned by RANGE (enqueued_at)"));
+            return Some(format!(
+                "table {prefix}_message in schema {schema} is not partitioned by RANGE (enqueued_at), which pgQueue \
+                 requires; check --schema and --table-prefix"
+            ));
         }
         None
     }
@@ -181,24 +195,26 @@ impl Facts {
 
     fn missing(&self, tables: &Tables) -> Vec<String> {
         if !self.has_schema {
-            return vec![format!("schema {} does not exist: run migrate", self.schema)];
+            return vec![format!("schema {} does not exist; run pgqueue-gateway migrate", self.schema)];
         }
         // Of no profile: what the first script makes is there, or the reason is another one.
         let mut missing = match self.pending(SchemaProfile::Lean) {
             Err(error) => return vec![error.to_string()],
             Ok(_) if self.columns.is_empty() => {
-                let reason =
-                    format!("schema {} has no tables with the prefix {}: run migrate", self.schema, tables.prefix);
+                let reason = format!(
+                    "schema {} has no tables with the prefix {}; run pgqueue-gateway migrate",
+                    self.schema, tables.prefix
+                );
                 return vec![reason];
             }
             Ok(scripts) => scripts
                 .iter()
-                .map(|script| format!("migration {} is not applied: run migrate", script.name))
+                .map(|script| format!("migration {} is not applied; run pgqueue-gateway migrate", script.name))
                 .collect::<Vec<_>>(),
         };
         if !self.covers_now {
-            let reason = "no time partition of message takes rows of now: run migrate, or \
-                          pg_partman's maintenance if that manages the table";
+            let reason = "the message table has no partition for the current time; run pgqueue-gateway migrate, or \
+                 pg_partman's maintenance if pg_partman manages the table";
             missing.push(reason.to_owned());
         }
         missing
@@ -207,10 +223,14 @@ impl Facts {
     fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         if !self.indexes_are_valid {
-            notes.push("an index of message is still being built".to_owned());
+            notes.push(
+                "an index on the message table is incomplete; some queries are slower until a gateway or \
+                 pgqueue-gateway migrate finishes building it"
+                    .to_owned(),
+            );
         }
         for script in self.newer_scripts() {
-            notes.push(format!("migration {script} is of a newer gateway"));
+            notes.push(format!("migration {script} was applied by a newer gateway version"));
         }
         notes
     }
