@@ -20,6 +20,7 @@ mod link;
 mod load;
 mod members;
 mod memory;
+mod migration_log;
 mod oauth_bearer;
 mod open_files;
 mod pooler;

@@ -16,7 +16,10 @@ pub use drift::{Drift, DriftReport};
 pub use script::SchemaProfile;
 pub use status::SchemaStatus;
 
+use std::{pin::pin, time::Duration};
+
 use sqlx::{Connection, PgConnection};
+use tokio::time::{Instant, timeout};
 
 use super::{
     ddl::{self, DdlLimits},
@@ -25,8 +28,11 @@ use super::{
 };
 use crate::{config::PostgresConfig, database::Tables, error::StoreError};
 use lock::MigrationLock;
-use script::{Script, revision_name};
+use script::{SCHEMA_VERSION, Script, Step, revision_name};
 use status::Facts;
+
+/// How often a migration step that has not finished is logged.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
 /// What [`Schema::migrate`] did.
 #[derive(Debug, Clone)]
@@ -136,6 +142,7 @@ async fn apply(
     config: &PostgresConfig,
     applied: &mut Vec<String>,
 ) -> Result<(), StoreError> {
+    let started = Instant::now();
     let limits = DdlLimits { give_up_after: config.migration_timeout };
     let facts = Facts::gather(connection, tables).await?;
     let pending = facts.pending(config.schema_profile)?;
@@ -161,9 +168,18 @@ async fn apply(
         ddl::in_transaction(connection, &statement, limits).await?;
     }
     for script in pending {
-        tracing::info!(script = script.name, "migrating");
+        tracing::debug!(script = script.name, "applying a migration script");
         run(connection, tables, lock, script, limits).await?;
         applied.push(script.name.to_owned());
+    }
+    if !applied.is_empty() {
+        tracing::info!(
+            schema = tables.bare_schema(),
+            count = applied.len(),
+            version = SCHEMA_VERSION,
+            duration_ms = started.elapsed().as_millis() as u64,
+            "applied schema migrations"
+        );
     }
     // Before any time partition of ours is made: those inherit it.
     deferred::create_on_message(connection, tables, limits).await
@@ -180,9 +196,10 @@ async fn run(
     let steps = script.steps(tables);
     let last = steps.len().saturating_sub(1);
     for (number, step) in steps.into_iter().enumerate() {
-        lock.check().await?;
-        let grants = grant_new_functions(connection, &step.sql).await?;
-        let mut sql = step.sql + &grants;
+        let in_step = |error: StoreError| error.in_context(&format!("migration {}, {}", script.name, step.title));
+        lock.check().await.map_err(in_step)?;
+        let grants = grant_new_functions(connection, &step.sql).await.map_err(in_step)?;
+        let mut sql = format!("{}{grants}", step.sql);
         if number == last {
             sql.push_str(&format!(
                 "\n; INSERT INTO {} (script, checksum) VALUES ('{}', '{}') ON CONFLICT (script) \
@@ -192,11 +209,22 @@ async fn run(
                 script.checksum()
             ));
         }
-        ddl::in_transaction(connection, &sql, limits)
-            .await
-            .map_err(|error| error.in_context(&format!("{}, {}", script.name, step.title)))?;
+        log_progress(script, &step, ddl::in_transaction(connection, &sql, limits)).await.map_err(in_step)?;
     }
     Ok(())
+}
+
+/// Awaits `work` and logs the step at intervals, so that an operator can see what delays startup.
+async fn log_progress<T>(script: &Script, step: &Step, work: impl Future<Output = T>) -> T {
+    let started = Instant::now();
+    let mut work = pin!(work);
+    loop {
+        if let Ok(result) = timeout(PROGRESS_INTERVAL, &mut work).await {
+            return result;
+        }
+        let elapsed_ms = started.elapsed().as_millis() as u64;
+        tracing::info!(script = script.name, step = %step.title, elapsed_ms, "a migration is still running");
+    }
 }
 
 /// Default privileges may withhold EXECUTE on a new function, and running gateways call it through the functions that the

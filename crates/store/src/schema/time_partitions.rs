@@ -89,7 +89,10 @@ impl Schema {
         let covered_until = covered_until(&existing.ranges, now);
         let covers_now = covered_until.is_some() || existing.has_default;
         if !covers_now {
-            tracing::warn!(?manager, "no time partition of message takes rows of now");
+            tracing::warn!(
+                ?manager,
+                "the message table has no partition for the current time; inserts will fail until it is created"
+            );
         }
         Ok(TimePartitions {
             manager,
@@ -117,13 +120,23 @@ impl Schema {
             let name = free_name(connection, self.db.tables(), range.from).await?;
             match create_partition(connection, self.db.tables(), &name, range).await {
                 Ok(()) => {
-                    tracing::info!(partition = %name, "time partition made");
+                    // The partitions of a new table are part of the migration, which logs one summary.
+                    if existing.len() == created.len() {
+                        tracing::debug!(partition = %name, "created an initial time partition");
+                    } else {
+                        tracing::info!(partition = %name, "created a time partition");
+                    }
                     created.push(name);
                 }
                 // Mostly a default partition, which others made: it holds rows of this range. They stay
                 // where they are; other ranges do not suffer for it.
                 Err(StoreError::Refused(reason)) => {
-                    tracing::warn!(partition = %name, %reason, "time partition not made");
+                    tracing::warn!(
+                        partition = %name,
+                        %reason,
+                        "cannot create a time partition; check whether the default partition contains rows in its \
+                         range"
+                    );
                     given_up.push(range);
                 }
                 // Most likely another gateway was first.

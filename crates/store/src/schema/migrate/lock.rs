@@ -33,10 +33,15 @@ impl MigrationLock {
         let deadline = Instant::now() + patience;
         let mut backoff = Backoff::new(FIRST_PAUSE, LONGEST_PAUSE);
         let mut lock = MigrationLock { connection: db.connect_alone().await? };
+        let mut logged = false;
         while !lock.attempt(db.tables()).await? {
+            if !std::mem::replace(&mut logged, true) {
+                tracing::info!("waiting for another gateway to finish migrating the schema");
+            }
             let pause = backoff.next_delay();
             if Instant::now() + pause > deadline {
-                let reason = format!("another gateway migrates since {patience:?}");
+                let reason =
+                    format!("timed out after {patience:?} waiting for another gateway to finish migrating the schema");
                 return Err(StoreError::Contended(reason));
             }
             tokio::time::sleep(pause).await;
