@@ -41,7 +41,7 @@ pub(crate) fn postgres_url(jdbc: &str, username: Option<&str>, password: Option<
     let parameters = parameters(query)?;
     let parameter = |name: &str| parameters.get(name).map(String::as_str);
     if let Some(server) = parameter("targetServerType").filter(|server| !SERVER_TYPES.contains(server)) {
-        return Err(format!("targetServerType={server}: the gateway writes, so it needs the primary"));
+        return Err(format!("targetServerType={server} is not supported because the gateway writes; use primary"));
     }
     let user = one_of("user", parameter("user"), "_USERNAME", username)?;
     let password = one_of("password", parameter("password"), "_PASSWORD", password)?;
@@ -74,7 +74,9 @@ fn one_of<'a>(
     value: Option<&'a str>,
 ) -> Result<Option<&'a str>, String> {
     match (url_value, value) {
-        (Some(one), Some(other)) if one != other => Err(format!("its {in_url} differs from that of {variable}")),
+        (Some(one), Some(other)) if one != other => Err(format!(
+            "the {in_url} in the URL differs from DATAHUB_PGQUEUE_DATASOURCE{variable}; set only one of them"
+        )),
         (one, other) => Ok(one.or(other)),
     }
 }
@@ -84,7 +86,9 @@ fn parameters(query: &str) -> Result<BTreeMap<String, String>, String> {
     pairs
         .map(|pair| {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-            Ok((decode(name)?, decode(value)?))
+            // The value can be a password, so the error must not include it.
+            let invalid = |reason| format!("URL parameter {name:?} {reason}");
+            Ok((decode(name).map_err(invalid)?, decode(value).map_err(invalid)?))
         })
         .collect()
 }
@@ -132,7 +136,7 @@ fn encode(text: &str) -> String {
 }
 
 /// Undoes percent-encoding; a plus is a blank, as in Java's `URLDecoder`.
-fn decode(text: &str) -> Result<String, String> {
+fn decode(text: &str) -> Result<String, &'static str> {
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text.as_bytes();
     while let [first, tail @ ..] = rest {
@@ -142,13 +146,13 @@ fn decode(text: &str) -> Result<String, String> {
             b'%' => {
                 let hex = rest.get(..2).and_then(|hex| std::str::from_utf8(hex).ok());
                 let byte = hex.and_then(|hex| u8::from_str_radix(hex, 16).ok());
-                bytes.push(byte.ok_or_else(|| format!("bad percent-encoding in {text:?}"))?);
+                bytes.push(byte.ok_or("has invalid percent-encoding; write a literal % as %25")?);
                 rest = &rest[2..];
             }
             byte => bytes.push(*byte),
         }
     }
-    String::from_utf8(bytes).map_err(|_| format!("{text:?} is not UTF-8"))
+    String::from_utf8(bytes).map_err(|_| "is not valid UTF-8 after percent-decoding")
 }
 
 #[cfg(test)]
@@ -179,6 +183,14 @@ mod tests {
         }
         let own = postgres_url("jdbc:postgresql://db/hub?user=me&password=a%26b", None, None);
         assert_eq!(own.as_deref(), Ok("postgres://me:a%26b@db/hub"));
+    }
+
+    #[test]
+    fn decoding_errors_do_not_reveal_the_password() {
+        for password in ["secret%zz", "secret%ff"] {
+            let error = translate(&format!("jdbc:postgresql://db/hub?password={password}")).unwrap_err();
+            assert!(error.contains("\"password\"") && !error.contains("secret"), "{error}");
+        }
     }
 
     #[test]
