@@ -29,11 +29,15 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
     lines.extend(server.sasl.oauth_bearer_warning().map(warning_line));
     lines.extend(of_schema(&status));
     let warnings = store.schema.server_warnings().await;
-    let warnings = warnings.unwrap_or_else(|error| vec![format!("cannot check the server's settings: {error}")]);
+    let warnings = warnings.unwrap_or_else(|error| vec![format!("cannot check the PostgreSQL settings: {error}")]);
     lines.extend(warnings.iter().map(warning_line));
     let drift = store.schema.find_drift().await.map_err(Failure::failed)?;
     lines.extend(drift.iter().map(|drift| {
-        format!("{:<12}{}: run migrate", if drift.is_unsafe { "unsafe" } else { "warning" }, drift.description)
+        format!(
+            "{:<12}{}; run pgqueue-gateway migrate",
+            if drift.is_unsafe { "unsafe" } else { "warning" },
+            drift.description
+        )
     }));
     let is_usable = status.missing.is_empty() && !drift.iter().any(|drift| drift.is_unsafe);
     if is_usable {
@@ -51,13 +55,20 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
         let skipping: BTreeSet<_> =
             lag.iter().filter(|lag| lag.skips_batches).map(|lag| (&lag.topic, &lag.group)).collect();
         lines.extend(skipping.iter().map(|(topic, group)| {
-            format!("note        topic {topic} is stored as batches, which the workers of {group} do not see")
+            format!(
+                "note        topic {topic} contains record batches that pgQueue workers of group {group} skip; \
+                 run `pgqueue-gateway convert {topic} --to rows`"
+            )
         }));
         lines.push("usable".to_owned());
     }
     store.close().await;
     output::print(&lines)?;
-    if is_usable { Ok(()) } else { Err(Failure::failed("the database is not usable yet")) }
+    if is_usable {
+        Ok(())
+    } else {
+        Err(Failure::failed("the database is not usable; fix the items listed as \"missing\" or \"unsafe\""))
+    }
 }
 
 fn warning_line(warning: impl Display) -> String {
@@ -67,11 +78,12 @@ fn warning_line(warning: impl Display) -> String {
 async fn check_sequences(store: &Store, status: &mut SchemaStatus) -> Result<(), Failure> {
     match store.recovery.lagging_sequences().await {
         Ok(lagging) => {
-            let describe = |name| format!("sequence {name} is behind the ids in its table: run migrate");
+            let describe =
+                |name| format!("sequence {name} is behind the IDs in its table; run pgqueue-gateway migrate");
             status.missing.extend(lagging.iter().map(describe));
         }
         Err(StoreError::Denied(reason)) => status.notes.push(format!(
-            "sequences were not checked ({reason}); a role that serves needs the grants in docs/postgres.md"
+            "sequences were not checked ({reason}); the gateway's role needs the grants in docs/postgres.md"
         )),
         Err(error) => return Err(Failure::failed(error)),
     }
@@ -83,7 +95,7 @@ fn of_listeners(server: &ServerConfig) -> Result<Vec<String>, Failure> {
     let listeners = server.listeners().map_err(Failure::refused)?;
     let line = |listener: &ListenerConfig| {
         let is_open = !listener.listen.ip().is_loopback() && !server.asks_who_clients_are(listener.protocol);
-        let warning = if is_open { ", open to everybody who reaches it: see docs/security.md" } else { "" };
+        let warning = if is_open { ", accepts unauthenticated remote clients: see docs/security.md" } else { "" };
         format!("listener    {}://{}{warning}", listener.name, listener.listen)
     };
     Ok(listeners.iter().map(line).collect())

@@ -7,11 +7,11 @@ use crate::{failure::Failure, migrate, output};
 
 #[derive(Debug, Args)]
 pub(crate) struct ConvertOptions {
-    /// The topic
+    /// Topic to convert
     #[arg(value_name = "TOPIC")]
     topic: String,
 
-    /// What it is stored as from now on: its pgqueue.storage.format
+    /// Target storage format, which becomes the topic's `pgqueue.storage.format`
     #[arg(long, value_enum, value_name = "FORMAT")]
     to: StorageFormat,
 
@@ -22,10 +22,12 @@ pub(crate) struct ConvertOptions {
 pub(crate) async fn run(options: ConvertOptions) -> Result<(), Failure> {
     let ConvertOptions { topic: name, to, postgres } = options;
     let store = migrate::connect(&postgres)?;
-    let missing = || Failure::failed(format!("there is no topic {name}"));
+    let missing = || Failure::failed(format!("topic {name} does not exist"));
     let topic = store.catalog.topic(&name).await.map_err(Failure::failed)?.ok_or_else(missing)?;
     if topic.config.compacted && to == StorageFormat::Batches {
-        return Err(Failure::failed(format!("topic {name} is compacted, and such topics are stored as rows")));
+        return Err(Failure::failed(format!(
+            "cannot convert topic {name} to batches: compacted topics must be stored as rows"
+        )));
     }
     store.conversion.check(topic.id, to).await.map_err(Failure::failed)?;
     let changed = store.catalog.alter_topic(&name, |configs| {
@@ -36,5 +38,5 @@ pub(crate) async fn run(options: ConvertOptions) -> Result<(), Failure> {
     let topic = changed.await.map_err(Failure::failed)?.ok_or_else(missing)??;
     let records = store.conversion.convert(topic.id, to, topic.config.compression).await.map_err(Failure::failed)?;
     store.close().await;
-    output::print(&[format!("topic {name} is stored as {}; {records} records were written again", to.name())])
+    output::print(&[format!("topic {name} is stored as {}; records rewritten: {records}", to.name())])
 }

@@ -37,7 +37,7 @@ pub(crate) fn defaults(environment: &BTreeMap<String, String>) -> Result<BTreeMa
     if let Some(codec) = set(COMPRESSION) {
         let codec = codec.to_ascii_lowercase();
         if !["none", "snappy"].contains(&codec.as_str()) {
-            return Err(format!("{COMPRESSION}: {codec:?} is neither NONE nor SNAPPY"));
+            return Err(format!("{COMPRESSION}: unsupported codec {codec:?}; use NONE or SNAPPY"));
         }
         defaults.insert("payload_compression", codec);
     }

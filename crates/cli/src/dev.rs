@@ -85,13 +85,13 @@ fn write_url(path: &Path, url: &str) -> Result<(), Failure> {
 
 fn say_what_is_there(handle: &Handle, postgres: &LocalPostgres, is_new: bool) {
     let (kafka, http, dir) = (handle.kafka_addr(), handle.http_addr(), postgres.dir().display());
-    let data = if is_new { "new" } else { "as the last run left it" };
+    let data = if is_new { "new" } else { "existing" };
     tell(&format!(
         "
-Kafka     {kafka}
-health    http://{http}/health/ready
-Postgres  a private one on port {port}
-data      {data}, in {dir}; kept for the next run
+Kafka       {kafka}
+Health      http://{http}/health/ready
+PostgreSQL  private server on port {port}
+Data        {dir} ({data}; kept between runs)
 ",
         port = postgres.port()
     ));
@@ -103,16 +103,16 @@ fn say_what_to_try(handle: &Handle, data_dir: &Path, tables: &str) {
     let program = env::args().next().unwrap_or_else(|| env!("CARGO_BIN_NAME").to_owned());
     tell(&format!(
         "
-Try, in another terminal:
+Try these commands in another terminal:
   seq 1 100000 | kcat -P -b {kafka} -t lines
   kcat -b {kafka} -X auto.offset.reset=earliest -e -G readers lines | tail -3
   export PGQUEUE_GATEWAY_DATABASE_URL=\"$(cat {dir}/url)\"
-  {program} topics    # what there is
-  {program} lag       # how far consumer groups are behind
-  {program} top       # both, live
+  {program} topics    # list topics
+  {program} lag       # show consumer lag
+  {program} top       # watch throughput and lag
   psql \"$PGQUEUE_GATEWAY_DATABASE_URL\" -c \"select partition_id, enqueue_seq, convert_from(payload, 'UTF8') from {tables}_message order by id desc limit 5\"
 
-Ctrl-C ends the gateway and its Postgres.
+Press Ctrl-C to stop the gateway and PostgreSQL.
 "
     ));
 }

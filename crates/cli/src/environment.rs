@@ -32,7 +32,7 @@ pub(crate) fn refuse_unknown(command: &Command, variables: &BTreeMap<String, Str
     match variables.keys().find(|name| is_unknown(name)) {
         None => Ok(()),
         Some(unknown) => Err(Failure::refused(format!(
-            "unknown setting {unknown}; `pgqueue-gateway serve --help` lists all of them"
+            "unknown environment variable {unknown}; unset it or check its name with `pgqueue-gateway serve --help`"
         ))),
     }
 }

@@ -17,11 +17,11 @@ const PATIENCE: Duration = Duration::from_secs(3);
 /// Options of `serve`, so that their environment variables serve both in a container.
 #[derive(Debug, Args)]
 pub(crate) struct HealthOptions {
-    /// Address of the HTTP port that is asked, as `serve` has it; loopback where that is 0.0.0.0 or [::]
+    /// HTTP address of the gateway to check; `0.0.0.0` and `[::]` mean the loopback address
     #[arg(long, default_value = "127.0.0.1:9644", value_name = "IP:PORT")]
     http_listen: SocketAddr,
 
-    /// Protocol of the HTTP port, as `serve` has it
+    /// Security protocol of the gateway's HTTP server; its certificate is not verified
     #[arg(long, default_value = "PLAINTEXT", value_name = "PROTOCOL")]
     http_security_protocol: SecurityProtocol,
 }
@@ -37,11 +37,16 @@ pub(crate) async fn run(options: HealthOptions) -> Result<(), Failure> {
         Ok::<_, ureq::Error>((answer.status(), answer.body_mut().read_to_string()?))
     };
     let answer = spawn_blocking(ask).await.map_err(Failure::failed)?;
-    let (status, body) = answer.map_err(|error| Failure::failed(format!("{address} does not answer: {error}")))?;
+    let (status, body) = answer.map_err(|error| {
+        Failure::failed(format!(
+            "no response from {scheme}://{address}: {error}; check that the gateway is running with the same \
+             --http-listen and --http-security-protocol"
+        ))
+    })?;
     if status.is_success() {
         Ok(())
     } else {
-        Err(Failure::failed(format!("{address} answers {status}: {}", body.trim())))
+        Err(Failure::failed(format!("the gateway at {address} is not ready (HTTP {status}): {}", body.trim())))
     }
 }
 

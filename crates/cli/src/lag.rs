@@ -33,7 +33,9 @@ pub(crate) async fn run(options: LagOptions) -> Result<(), Failure> {
     let lag = store.groups.lag(group.as_ref().map(std::slice::from_ref)).await.map_err(Failure::failed)?;
     store.close().await;
     match group {
-        Some(group) if lag.is_empty() => Err(Failure::failed(format!("group {group:?} has not committed any offset"))),
+        Some(group) if lag.is_empty() => {
+            Err(Failure::failed(format!("group {group:?} has no committed offsets; omit --group to list all groups")))
+        }
         _ => {
             let table = Table::new(COLUMNS, lag.iter().map(row));
             output::print_rows(&table, &lag.iter().map(JsonRow::new).collect::<Vec<_>>(), options.json)

@@ -16,8 +16,9 @@ use crate::{failure::Failure, traces::Traces};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum LogFormat {
+    /// Human-readable lines
     Text,
-    /// One object per line
+    /// One JSON object per line
     Json,
 }
 
@@ -34,7 +35,7 @@ pub(crate) fn checked_filter(filter: &str) -> Result<String, String> {
     };
     if let Some(word) = filter.split(',').find(|part| !is_level(part)) {
         return Err(format!(
-            "{word:?} is no level; it is one of off, error, warn, info, debug and trace, or MODULE=LEVEL"
+            "unknown log level {word:?}; expected off, error, warn, info, debug, trace or MODULE=LEVEL"
         ));
     }
     EnvFilter::try_new(filter).map(|_| filter.to_owned()).map_err(|error| error.to_string())

@@ -13,7 +13,7 @@ mod logging;
 mod maintain;
 mod migrate;
 mod output;
-mod readme_tables;
+mod reference;
 mod serve;
 mod service_links;
 mod service_manager;
@@ -77,13 +77,10 @@ fn run_command(command: Command) -> Result<(), Failure> {
         Command::Top(database) => runtime.block_on(top::run(database)),
         Command::Users(options) => runtime.block_on(users::run(options)),
         Command::Health(options) => runtime.block_on(health::run(options)),
-        Command::ApiTable => {
-            readme_tables::print(&gateway::api::markdown_table());
-            Ok(())
-        }
-        Command::ConfigTable => {
-            readme_tables::print(&gateway::config_table());
-            Ok(())
-        }
+        Command::ApiTable => output::print_text(&gateway::api::markdown_table()),
+        Command::ConfigTable => output::print_text(&gateway::config_table()),
+        Command::OptionTable => output::print_text(&reference::option_table()),
+        Command::CommandTable => output::print_text(&reference::command_table()),
+        Command::MetricTable => output::print_text(&gateway::metric_table()),
     }
 }

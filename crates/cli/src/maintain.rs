@@ -3,11 +3,11 @@
 use clap::Args;
 use store::{Abandoned, ExpiredRecords, PostgresConfig, RetentionConfig, Store, StoreConfig};
 
-use crate::{failure::Failure, output};
+use crate::{failure::Failure, output, units};
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct MaintainOptions {
-    /// Only say which records would go
+    /// List the records that retention would delete, without changing anything
     #[arg(long)]
     dry_run: bool,
 
@@ -26,29 +26,29 @@ pub(crate) async fn run(options: MaintainOptions) -> Result<(), Failure> {
     store.schema.schema_status().await.and_then(|status| status.require()).map_err(Failure::failed)?;
     if dry_run {
         let records = store.retention.would_apply().await.map_err(Failure::failed)?;
-        let mut lines: Vec<String> = records.iter().map(|records| format!("{} would go", line(records))).collect();
-        lines.push(format!("{} partitions have records that would go", records.len()));
+        let mut lines: Vec<String> = records.iter().map(|records| format!("{} would expire", line(records))).collect();
+        lines.push(format!("partitions with records to delete: {}", records.len()));
         store.close().await;
         return output::print(&lines);
     }
     // Each step is told when it is done: a later one may fail.
     let made = store.schema.ensure_time_partitions().await.map_err(Failure::failed)?;
-    let made = made.created.iter().map(|name| format!("time partition {name} made"));
+    let made = made.created.iter().map(|name| format!("created time partition {name}"));
     output::print(&made.collect::<Vec<_>>())?;
     let removed = store.retention.apply().await;
-    let mut lines: Vec<String> = removed.records.iter().map(|records| format!("{} gone", line(records))).collect();
-    lines.extend(removed.time_partitions.iter().map(|name| format!("time partition {name} dropped")));
+    let mut lines: Vec<String> = removed.records.iter().map(|records| format!("{} expired", line(records))).collect();
+    lines.extend(removed.time_partitions.iter().map(|name| format!("dropped time partition {name}")));
     if removed.superseded > 0 {
-        lines.push(format!("{} superseded records of compacted topics gone", removed.superseded));
+        lines.push(format!("records removed by compaction: {}", removed.superseded));
     }
     let of_topics = store.retention.forget_deleted_topics().await;
-    lines.push(format!("{} rows deleted", removed.rows + of_topics.as_ref().copied().unwrap_or_default()));
+    lines.push(format!("rows deleted: {}", removed.rows + of_topics.as_ref().copied().unwrap_or_default()));
     output::print(&lines)?;
     removed.complete().and(of_topics).map_err(Failure::failed)?;
     let abandoned = store.retention.look_for_abandoned().await.map_err(Failure::failed)?;
-    let what = if unregisters { "unregistered" } else { "still registered" };
+    let what = if unregisters { "unregistered" } else { "still registered (see --unregister-abandoned-groups)" };
     let abandoned = abandoned.iter().map(|Abandoned { group, topic, silent_for }| {
-        format!("group {group} on {topic}: not heard of for {} hours, {what}", silent_for.as_secs() / 3_600)
+        format!("group {group} on topic {topic}: no heartbeat for {}, {what}", units::duration(*silent_for))
     });
     store.close().await;
     output::print(&abandoned.collect::<Vec<_>>())
@@ -56,5 +56,10 @@ pub(crate) async fn run(options: MaintainOptions) -> Result<(), Failure> {
 
 fn line(records: &ExpiredRecords) -> String {
     let ExpiredRecords { topic, partition, from, until, reason } = records;
-    format!("{topic} {}: offsets {} to {} ({reason})", partition.partition_id, from.get(), until.get() - 1)
+    format!(
+        "topic {topic} partition {}: offsets {} to {} ({reason})",
+        partition.partition_id,
+        from.get(),
+        until.get() - 1
+    )
 }

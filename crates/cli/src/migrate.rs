@@ -11,11 +11,11 @@ pub(crate) async fn run(postgres: PostgresConfig) -> Result<(), Failure> {
         [] => format!("schema {} is up to date", postgres.schema),
         applied => format!("schema {}: applied {}", postgres.schema, applied.join(", ")),
     }];
-    lines.extend(report.time_partitions.created.iter().map(|partition| format!("made time partition {partition}")));
+    lines.extend(report.time_partitions.created.iter().map(|partition| format!("created time partition {partition}")));
     let advanced = store.recovery.advance_sequences().await.map_err(Failure::failed)?;
-    lines.extend(advanced.iter().map(|sequence| format!("advanced sequence {sequence} past the stored ids")));
+    lines.extend(advanced.iter().map(|sequence| format!("advanced sequence {sequence} past the stored IDs")));
     if !report.indexes_complete {
-        lines.push("an index is still to be built: run this again, or serve without --no-migrate".to_owned());
+        lines.push("an index is incomplete: run migrate again, or run serve without --no-migrate".to_owned());
     }
     let DriftReport { repaired, remaining } = report.drift;
     lines.extend(repaired.iter().map(|drift| format!("repaired: {}", drift.description)));
@@ -25,7 +25,9 @@ pub(crate) async fn run(postgres: PostgresConfig) -> Result<(), Failure> {
     store.close().await;
     output::print(&lines)?;
     if remaining.iter().any(|drift| drift.is_unsafe) {
-        return Err(Failure::failed("some unsafe privileges or triggers could not be repaired"));
+        return Err(Failure::failed(
+            "some unsafe privileges or triggers could not be repaired; run the statements listed as \"not repaired\"",
+        ));
     }
     Ok(())
 }

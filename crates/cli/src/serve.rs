@@ -22,10 +22,10 @@ pub(crate) async fn run_and_tell(config: Config, tell: impl FnOnce(&Handle)) -> 
     service_manager::notify("READY=1");
     let signal = signals.next().await;
     service_manager::notify("STOPPING=1");
-    info!(signal, "finishing running requests");
+    info!(signal, "shutting down; waiting for in-flight requests");
     tokio::select! {
         _ = handle.shutdown() => Ok(()),
-        signal = signals.next() => Err(Failure::failed(format!("ended by a second signal, {signal}"))),
+        signal = signals.next() => Err(Failure::failed(format!("graceful shutdown interrupted by {signal}"))),
     }
 }
 

@@ -10,7 +10,7 @@ pub(crate) fn notify(state: &str) {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET").filter(|socket| !socket.is_empty()) else { return };
     if let Err(error) = send(&socket, state) {
         // A manager that waits for READY=1 ends the process; this line then says why.
-        warn!(%error, ?socket, state, "the service manager was not told");
+        warn!(%error, ?socket, state, "cannot notify the service manager through NOTIFY_SOCKET");
     }
 }
 

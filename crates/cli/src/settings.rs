@@ -20,78 +20,94 @@ use crate::{
 
 pub(crate) const EXIT_CODES: &str = "\
 Exit codes:
-  0  done, or ended by SIGTERM or SIGINT after running requests had finished
-  1  failed: the message says what; `check`: the database is not usable; `health`: not ready
-  2  settings refused: unknown, invalid or contradictory
+  0  Success, or graceful shutdown after SIGTERM, SIGINT or SIGHUP
+  1  The operation failed, the database is not usable (`check`) or the gateway is not ready (`health`)
+  2  Unknown, invalid or conflicting options
 
-Every flag is also an environment variable, PGQUEUE_GATEWAY_ and the flag's name in capitals with
-underscores; what Kubernetes and Docker set for a Service or container of that name is passed over.
-DataHub's variables DATAHUB_PGQUEUE_SCHEMA, _TABLE_PREFIX, _DATASOURCE_URL, _DATASOURCE_USERNAME,
-_DATASOURCE_PASSWORD, _MIN_CONNECTIONS, _MAX_CONNECTIONS, _TOPIC_DEFAULT_PARTITION_COUNT and
-_PAYLOAD_COMPRESSION apply where neither is given.
+Environment:
+  Every option has a variable: for example, --database-url is PGQUEUE_GATEWAY_DATABASE_URL. A flag
+  overrides its variable. Unknown PGQUEUE_GATEWAY_* variables are an error, except for the service
+  link variables that Kubernetes and Docker set.
 
-`serve`, `dev` and `maintain` send traces to the collector that OTEL_EXPORTER_OTLP_ENDPOINT names, by
-http/protobuf; OpenTelemetry's other variables apply.";
+  If neither the flag nor its variable is set, DataHub's variables apply: DATAHUB_PGQUEUE_SCHEMA,
+  _TABLE_PREFIX, _DATASOURCE_URL, _DATASOURCE_USERNAME, _DATASOURCE_PASSWORD, _MIN_CONNECTIONS,
+  _MAX_CONNECTIONS, _TOPIC_DEFAULT_PARTITION_COUNT and _PAYLOAD_COMPRESSION.
 
-/// Kafka clients read and write the pgQueue tables in Postgres.
+  Set OTEL_EXPORTER_OTLP_ENDPOINT to export OpenTelemetry traces (http/protobuf) from `serve`, `dev`
+  and `maintain`.";
+
+/// A Kafka-compatible server that stores records in PostgreSQL, in DataHub's pgQueue tables.
 #[derive(Debug, Parser)]
 #[command(name = "pgqueue-gateway", version, after_help = EXIT_CODES)]
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: Command,
 
-    /// Form of the log on standard error
-    #[arg(long, global = true, default_value = "text", value_name = "FORMAT")]
+    /// Format of the log, which is written to standard error
+    #[arg(long, global = true, help_heading = "Logging", default_value = "text", value_name = "FORMAT")]
     pub(crate) log_format: LogFormat,
 
-    /// What is logged: a level, or levels by module as in "info,gateway=debug"
-    #[arg(long, global = true, default_value = "info,sqlx=error", value_name = "FILTER", value_parser = logging::checked_filter)]
+    /// Log level, or comma-separated levels by module, such as `info,gateway=debug`
+    ///
+    /// The levels are `off`, `error`, `warn`, `info`, `debug` and `trace`.
+    #[arg(long, global = true, help_heading = "Logging", default_value = "info,sqlx=error", value_name = "FILTER",
+          value_parser = logging::checked_filter)]
     pub(crate) log: String,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Serve Kafka clients
+    /// Run the gateway on an existing PostgreSQL database
     Serve(Config),
-    /// Start a private Postgres, bring up its schema and serve it
+    /// Run the gateway with a private PostgreSQL server for development
     Dev(DevOptions),
-    /// Bring the schema up to date and end
+    /// Create or upgrade the schema and exit
     Migrate(PostgresConfig),
-    /// Delete once what topics do not keep, make time partitions ahead, and say what was done
+    /// Apply retention once, create upcoming time partitions and print a summary
     Maintain(MaintainOptions),
-    /// Store a topic as rows or as record batches, and write again what it has
+    /// Change a topic's storage format and rewrite its existing records
     ///
-    /// In short transactions, while others read and write it. What was done stays done: the next run goes on from there.
+    /// The conversion uses short transactions, so clients can keep producing and consuming. If it is interrupted, run
+    /// the command again to resume.
     Convert(ConvertOptions),
-    /// Say whether the database is usable and what is missing
+    /// Validate the options and check that the database is ready for `serve`
     ///
-    /// With the options of `serve`: settings that it would refuse are refused.
+    /// Accepts the same options as `serve` and does not change the database.
     Check(Box<Config>),
-    /// Print what topics hold: records, bytes, age, groups
+    /// List topics with their size, retention and number of consumer groups
     Topics(TopicsOptions),
-    /// Print how far consumer groups are behind, in records and in time
+    /// Show consumer lag per partition, in records and in time
     Lag(LagOptions),
-    /// Watch topics and groups with their records a second; q ends
+    /// Show live throughput and consumer lag; press q to quit
     ///
-    /// Where standard output is no terminal, the rates of two seconds are printed once.
+    /// If standard output is not a terminal, the command samples for two seconds, prints the result and exits.
     Top(PostgresConfig),
-    /// Print who may log in, set a password or delete a user
+    /// List SASL users, set a password or delete a user
     ///
-    /// For listeners with SASL; kafka-configs does the same.
+    /// The passwords apply to SCRAM and PLAIN. `kafka-configs` manages the same credentials.
     Users(UsersOptions),
-    /// Ask a running gateway whether it serves: the health check of containers, which have no shell
+    /// Check whether a running gateway is ready, for container health checks
     Health(HealthOptions),
-    /// Print the README's table of APIs
+    /// Print the supported Kafka APIs as Markdown
     #[command(hide = true)]
     ApiTable,
-    /// Print the README's table of configurations
+    /// Print the supported Kafka configurations as Markdown
     #[command(hide = true)]
     ConfigTable,
+    /// Print the server options as Markdown
+    #[command(hide = true)]
+    OptionTable,
+    /// Print the subcommands as Markdown
+    #[command(hide = true)]
+    CommandTable,
+    /// Print the Prometheus metrics as Markdown
+    #[command(hide = true)]
+    MetricTable,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct DevOptions {
-    /// Directory of the private Postgres; kept, and used again by the next run [default: .dev/data]
+    /// Data directory of the private PostgreSQL server, kept between runs; defaults to `.dev/data`
     #[arg(long, value_name = "DIR")]
     pub(crate) data_dir: Option<PathBuf>,
 
@@ -111,7 +127,7 @@ pub(crate) struct TopicsOptions {
 
 #[derive(Debug, Args)]
 pub(crate) struct LagOptions {
-    /// Only this consumer group
+    /// Show only this consumer group
     #[arg(long, value_name = "NAME")]
     pub(crate) group: Option<String>,
 
@@ -125,18 +141,18 @@ pub(crate) struct LagOptions {
 
 #[derive(Debug, Args)]
 pub(crate) struct UsersOptions {
-    /// Only this user
+    /// User to show, change or delete; omit it to list all users
     pub(crate) name: Option<String>,
 
-    /// Take the first line of standard input for the user's password, who need not be there yet
+    /// Create the user or change the password, which is read from a prompt or the first line of standard input
     #[arg(long, requires = "name")]
     pub(crate) set_password: bool,
 
-    /// Delete the user: nobody logs in by this name any more
+    /// Delete the user's credentials
     #[arg(long, requires = "name", conflicts_with = "set_password")]
     pub(crate) delete: bool,
 
-    /// How often the password is hashed
+    /// SCRAM iteration count for `--set-password`, from 4096 to 16384
     #[arg(long, default_value_t = DEFAULT_ITERATIONS, value_name = "N",
           value_parser = clap::value_parser!(u32).range(i64::from(*ITERATIONS.start())..=i64::from(*ITERATIONS.end())))]
     pub(crate) iterations: u32,
@@ -174,7 +190,8 @@ fn check(cli: &Cli) -> Result<(), Failure> {
         Command::Serve(config) => config.check().map_err(Failure::refused),
         Command::Check(config) => config.check().map_err(Failure::refused),
         Command::Dev(options) if options.config.store.postgres.database_url.is_some() => Err(Failure::refused(
-            "`dev` starts a Postgres of its own; use `serve` with --database-url, or unset the URL",
+            "`dev` starts its own PostgreSQL server and does not accept a database URL; use `serve`, or unset \
+             --database-url, PGQUEUE_GATEWAY_DATABASE_URL and DATAHUB_PGQUEUE_DATASOURCE_URL",
         )),
         Command::Dev(options) => options.config.check().map_err(Failure::refused),
         Command::Migrate(_)
@@ -186,7 +203,10 @@ fn check(cli: &Cli) -> Result<(), Failure> {
         | Command::Users(_)
         | Command::Health(_)
         | Command::ApiTable
-        | Command::ConfigTable => Ok(()),
+        | Command::ConfigTable
+        | Command::OptionTable
+        | Command::CommandTable
+        | Command::MetricTable => Ok(()),
     }
 }
 

@@ -14,7 +14,8 @@ pub(crate) struct Signals {
 
 impl Signals {
     pub(crate) fn new() -> Result<Self, Failure> {
-        let listen = |kind| signal(kind).map_err(Failure::failed);
+        let listen =
+            |kind| signal(kind).map_err(|error| Failure::failed(format!("cannot install a signal handler: {error}")));
         let hang_up = if is_hang_up_ignored() { None } else { Some(listen(SignalKind::hangup())?) };
         Ok(Self { terminate: listen(SignalKind::terminate())?, interrupt: listen(SignalKind::interrupt())?, hang_up })
     }

@@ -48,13 +48,15 @@ impl Traces {
         match of_traces(OTEL_EXPORTER_OTLP_TRACES_PROTOCOL, OTEL_EXPORTER_OTLP_PROTOCOL) {
             Some(protocol) if protocol != HTTP_PROTOBUF => {
                 return Err(Failure::refused(format!(
-                    "{OTEL_EXPORTER_OTLP_PROTOCOL}: traces go by {HTTP_PROTOBUF}, not by {protocol}"
+                    "OTLP protocol {protocol:?} is not supported; set \
+                     {OTEL_EXPORTER_OTLP_TRACES_PROTOCOL}={HTTP_PROTOBUF}"
                 )));
             }
             _ => {}
         }
         let exporter = SpanExporter::builder().with_http().with_http_client(Collector::new()).build();
-        let exporter = exporter.map_err(|error| Failure::refused(format!("OpenTelemetry: {error}")))?;
+        let exporter =
+            exporter.map_err(|error| Failure::refused(format!("invalid OTEL_EXPORTER_OTLP_* setting: {error}")))?;
         Ok(Some(Self(SdkTracerProvider::builder().with_resource(resource()).with_batch_exporter(exporter).build())))
     }
 
@@ -120,9 +122,9 @@ impl Collector {
     fn tell(&self, failure: Option<String>) {
         match (failure, self.is_failing.load(Ordering::Relaxed)) {
             (Some(reason), false) => {
-                warn!(reason, "the collector does not take traces; they are dropped until it does");
+                warn!(reason, "cannot export traces to the OpenTelemetry collector; dropping spans until it recovers");
             }
-            (None, true) => info!("the collector takes traces again"),
+            (None, true) => info!("resumed exporting traces to the OpenTelemetry collector"),
             _ => return,
         }
         self.is_failing.fetch_xor(true, Ordering::Relaxed);
@@ -135,7 +137,7 @@ impl HttpClient for Collector {
         let answer = self.send(request);
         self.tell(match &answer {
             Ok(answer) if answer.status().is_success() => None,
-            Ok(answer) => Some(format!("it answers {}", answer.status())),
+            Ok(answer) => Some(format!("HTTP {}", answer.status())),
             Err(error) => Some(error.to_string()),
         });
         Ok(answer?)

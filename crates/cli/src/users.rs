@@ -36,7 +36,7 @@ pub(crate) async fn run(options: UsersOptions) -> Result<(), Failure> {
 /// Without a password the user is deleted.
 async fn change(security: &Security, user: &str, password: Option<&str>, iterations: u32) -> Result<(), Failure> {
     if password.is_none() && security.scram_users(Some(&[user])).await.map_err(Failure::failed)?.is_empty() {
-        return Err(Failure::failed(format!("there is no user {user:?}")));
+        return Err(Failure::failed(format!("cannot delete user {user:?}: the user does not exist")));
     }
     let iterations = NonZeroU32::new(iterations).unwrap_or(NonZeroU32::MIN);
     // For both, so that every client finds the one that it has.
@@ -56,12 +56,13 @@ async fn list(security: &Security, name: Option<&str>) -> Result<(), Failure> {
 
 /// The first line of standard input; on a terminal nobody sees it.
 fn password() -> Result<String, Failure> {
+    let read_error = |error| Failure::failed(format!("cannot read the password: {error}"));
     let line = match io::stdin().is_terminal() {
-        true => rpassword::prompt_password("Password: ").map_err(Failure::failed)?,
-        false => io::stdin().lines().next().transpose().map_err(Failure::failed)?.unwrap_or_default(),
+        true => rpassword::prompt_password("Password: ").map_err(read_error)?,
+        false => io::stdin().lines().next().transpose().map_err(read_error)?.unwrap_or_default(),
     };
     if line.is_empty() {
-        return Err(Failure::refused("no password on standard input"));
+        return Err(Failure::refused("no password given; enter it at the prompt or pipe it to standard input"));
     }
     Ok(line)
 }

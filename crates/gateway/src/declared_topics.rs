@@ -28,7 +28,8 @@ pub fn read(config: &DeclaredTopicsConfig) -> Result<Vec<DeclaredTopic>, Invalid
     let mut declared = config.topics.clone();
     if let Some(path) = &config.topics_file {
         let file = format!("--topics-file {}", path.display());
-        let text = fs::read_to_string(path).map_err(|error| InvalidDeclaration(format!("{file}: {error}")))?;
+        let text =
+            fs::read_to_string(path).map_err(|error| InvalidDeclaration(format!("cannot read {file}: {error}")))?;
         // Editors on Windows put a byte order mark before it.
         let text = text.trim_start_matches('\u{feff}');
         for (line, number) in text.lines().zip(1..) {
@@ -44,7 +45,7 @@ pub fn read(config: &DeclaredTopicsConfig) -> Result<Vec<DeclaredTopic>, Invalid
         let invalid = |reason: String| InvalidDeclaration(format!("declared topic {:?}: {reason}", topic.name));
         let name = topic_creation::check_name(&topic.name).map_err(|refusal| invalid(refusal.message))?;
         if names.contains(&name.collision_key()) {
-            return Err(invalid("it is declared twice, or differs from another only in . and _".to_owned()));
+            return Err(invalid("the name is declared twice ('.' and '_' count as the same character)".to_owned()));
         }
         names.push(name.collision_key());
         let configs = topic.configs.iter().map(|(name, value)| (name.as_str(), Some(value.as_str())));
@@ -61,7 +62,7 @@ pub async fn differences(declared: &[DeclaredTopic], catalog: &Catalog) -> Resul
     let topics = catalog.all_topics().await?;
     let of_one = |declared: &DeclaredTopic| match find(declared, &topics) {
         Some(topic) => differences_of(declared, topic),
-        None => vec![format!("{} is missing", declared.name)],
+        None => vec![format!("topic {} does not exist", declared.name)],
     };
     Ok(declared.iter().flat_map(of_one).collect())
 }
@@ -83,7 +84,7 @@ pub(crate) async fn make(
         match make_one(declared, catalog, &topics, default_partitions).await {
             Ok(()) => {}
             Err(error) if error.passes_by_itself() => return Err(error),
-            Err(error) => warn!(topic = declared.name, %error, "cannot make a declared topic"),
+            Err(error) => warn!(topic = declared.name, %error, "cannot create or expand a declared topic; skipping it"),
         }
     }
     Ok(())
@@ -107,12 +108,12 @@ async fn make_one(
             topic = name,
             before = topic.partition_count,
             partitions = grown.partition_count,
-            "declared topic has grown"
+            "added partitions to a declared topic"
         );
         topic = grown;
     }
     for difference in differences_of(declared, &topic) {
-        warn!(difference, "a topic is left as it is");
+        warn!(difference, "existing topic differs from its declaration; update the topic or the declaration");
     }
     Ok(())
 }
@@ -145,13 +146,14 @@ fn differences_of(declared: &DeclaredTopic, topic: &Topic) -> Vec<String> {
     let name = &declared.name;
     let mut differences = Vec::new();
     if let Some(partitions) = declared.partitions.filter(|count| *count != topic.partition_count) {
-        differences.push(format!("{name} has partitions={}, declared is {partitions}", topic.partition_count));
+        differences
+            .push(format!("topic {name} has partitions={} but is declared with {partitions}", topic.partition_count));
     }
     for (config, value) in &declared.configs {
         let default = topic_config::find(config).map_or("", |def| def.default);
         let found = topic.configs.get(config).map_or(default, String::as_str);
         if found != value {
-            differences.push(format!("{name} has {config}={found}, declared is {value}"));
+            differences.push(format!("topic {name} has {config}={found} but is declared with {value}"));
         }
     }
     differences

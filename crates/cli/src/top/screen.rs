@@ -27,16 +27,16 @@ pub(super) enum Input {
 
 impl Screen {
     pub(super) fn open() -> Result<Self, Failure> {
-        terminal::enable_raw_mode().map_err(Failure::failed)?;
+        terminal::enable_raw_mode().map_err(terminal_error)?;
         // From here on its end restores the terminal.
         let screen = Self { inputs: EventStream::new() };
-        execute!(stdout(), EnterAlternateScreen, Hide).map_err(Failure::failed)?;
+        execute!(stdout(), EnterAlternateScreen, Hide).map_err(terminal_error)?;
         Ok(screen)
     }
 
     /// Draws the lines that are made for the height of the terminal, each cut at its width.
     pub(super) fn draw(&mut self, lines: impl FnOnce(usize) -> Vec<String>) -> Result<(), Failure> {
-        self.try_draw(lines).map_err(Failure::failed)
+        self.try_draw(lines).map_err(terminal_error)
     }
 
     fn try_draw(&mut self, lines: impl FnOnce(usize) -> Vec<String>) -> io::Result<()> {
@@ -53,6 +53,10 @@ impl Screen {
         stdout.write_all(&bytes)?;
         stdout.flush()
     }
+}
+
+fn terminal_error(error: io::Error) -> Failure {
+    Failure::failed(format!("cannot use the terminal: {error}"))
 }
 
 impl Drop for Screen {

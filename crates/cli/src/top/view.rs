@@ -53,7 +53,7 @@ impl View {
             .collect();
         groups.sort_by_key(|(_, partitions)| Reverse(partitions.iter().map(Lag::records).sum::<i64>()));
         Self {
-            summary: format!("{} records/s written; q ends", rate_or_none(in_all)),
+            summary: format!("{} records/s written; press q to quit", rate_or_none(in_all)),
             topics: Table::new(TOPICS, topics.into_iter().map(|(rate, topic)| topic_row(rate, topic))),
             groups: Table::new(GROUPS, groups.into_iter().map(|(rate, partitions)| group_row(rate, partitions))),
         }
@@ -61,7 +61,7 @@ impl View {
 
     /// Says why the figures are old.
     pub(super) fn tell(&mut self, error: &StoreError) {
-        self.summary = format!("{error}; will try again; q ends");
+        self.summary = format!("{error}; retrying; press q to quit");
     }
 
     /// In at most so many lines. Where not all rows fit, each of the tables gets half, or more if the other needs less.

@@ -96,20 +96,20 @@ fn a_service_of_the_same_name_does_not_stop_the_start() {
     let output = gateway(&["api-table"]).envs(service).output().unwrap();
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     let misspelt = gateway(&["api-table"]).envs(service).env("PGQUEUE_GATEWAY_PORT", "9092").output().unwrap();
-    assert_fails(&misspelt, 2, "unknown setting PGQUEUE_GATEWAY_PORT;");
+    assert_fails(&misspelt, 2, "unknown environment variable PGQUEUE_GATEWAY_PORT;");
 }
 
 #[test]
 fn an_unreachable_database_is_one_clear_line() {
     let output = gateway(&["check", "--database-url", "postgres://postgres@127.0.0.1:1/x"]).output().unwrap();
-    assert_fails(&output, 1, "Postgres is not available");
+    assert_fails(&output, 1, "PostgreSQL is unavailable");
 }
 
 #[test]
 fn a_limit_of_open_files_that_leaves_none_for_clients_is_one_clear_line() {
     let serve = [env!("CARGO_BIN_EXE_pgqueue-gateway"), "serve", "--database-url", "postgres://127.0.0.1:1/x"];
     let output = Command::new("prlimit").arg("--nofile=50").args(serve).output().unwrap();
-    assert_fails(&output, 1, "the limit of open files is 50");
+    assert_fails(&output, 1, "the open file limit of 50 is too low");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -119,7 +119,7 @@ async fn check_says_what_is_missing_and_migrate_mends_it() {
     let before = run("check");
     assert_eq!(before.status.code(), Some(1));
     assert!(text(&before.stdout).contains("PostgreSQL"), "{before:?}");
-    assert!(text(&before.stdout).contains("schema queue does not exist: run migrate"), "{before:?}");
+    assert!(text(&before.stdout).contains("schema queue does not exist; run pgqueue-gateway migrate"), "{before:?}");
     let migrated = run("migrate");
     assert_eq!(migrated.status.code(), Some(0), "{migrated:?}");
     let after = run("check");
@@ -147,10 +147,10 @@ async fn check_says_where_declared_topics_differ() {
     let stdout = text(&output.stdout);
     let differences: Vec<_> = stdout.lines().filter_map(|line| line.strip_prefix("declared    ")).collect();
     let expected = [
-        "smaller has partitions=1, declared is 3",
-        "smaller has cleanup.policy=compact, declared is delete",
-        "missing is missing",
-        "larger has partitions=5, declared is 4",
+        "topic smaller has partitions=1 but is declared with 3",
+        "topic smaller has cleanup.policy=compact but is declared with delete",
+        "topic missing does not exist",
+        "topic larger has partitions=5 but is declared with 4",
     ];
     assert_eq!(differences, expected);
     std::fs::write(&path, "fine\nt:0\n").unwrap();
@@ -234,10 +234,12 @@ async fn maintain_says_what_it_would_do_and_then_does_it() {
         text(&output.stdout)
     };
     for _ in 0..2 {
-        assert!(run(&["--dry-run"]).contains("t 0: offsets 0 to 6 (size) would go\n1 partitions"));
+        assert!(run(&["--dry-run"]).contains(
+            "topic t partition 0: offsets 0 to 6 (size) would expire\npartitions with records to delete: 1\n"
+        ));
     }
-    assert!(run(&[]).contains("t 0: offsets 0 to 6 (size) gone\n7 rows deleted"));
-    assert!(run(&[]).contains("0 rows deleted"));
+    assert!(run(&[]).contains("topic t partition 0: offsets 0 to 6 (size) expired\nrows deleted: 7\n"));
+    assert!(run(&[]).contains("rows deleted: 0\n"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -268,4 +270,21 @@ async fn users_are_set_listed_and_deleted() {
     assert_fails(&users(&["bob", "--delete"], ""), 1, "bob");
     assert!(users(&["alice", "--delete"], "").status.success());
     assert_eq!(text(&users(&[], "").stdout).lines().count(), 1);
+}
+
+#[test]
+fn the_generated_reference_does_not_depend_on_the_environment() {
+    let variables = [
+        ("DATAHUB_PGQUEUE_DATASOURCE_URL", "jdbc:postgresql://127.0.0.1:1/x?password=secret"),
+        ("DATAHUB_PGQUEUE_SCHEMA", "other"),
+        ("PGQUEUE_GATEWAY_NODE_ID", "7"),
+        ("PGQUEUE_GATEWAY_GROUP", "readers"),
+        ("CLICOLOR_FORCE", "1"),
+        ("COLUMNS", "20"),
+    ];
+    for subcommand in ["option-table", "command-table"] {
+        let plain = gateway(&[subcommand]).output().unwrap();
+        assert!(plain.status.success() && !plain.stdout.is_empty(), "{plain:?}");
+        assert_eq!(gateway(&[subcommand]).envs(variables).output().unwrap(), plain);
+    }
 }

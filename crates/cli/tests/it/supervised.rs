@@ -55,7 +55,7 @@ async fn a_service_manager_is_told_of_start_and_end_and_health_succeeds_in_betwe
     assert_eq!(next(&socket), "STOPPING=1");
     let gone = health(gateway.http_address());
     assert_eq!(gone.status.code(), Some(1), "{gone:?}");
-    assert!(String::from_utf8_lossy(&gone.stderr).contains("does not answer"), "{gone:?}");
+    assert!(String::from_utf8_lossy(&gone.stderr).contains("no response from"), "{gone:?}");
 }
 
 /// It serves, so a restart would help nobody; it is not ready, so that others get its clients.
@@ -67,7 +67,7 @@ fn without_postgres_a_gateway_has_started_and_is_not_healthy() {
     // On all addresses of the machine stands for loopback.
     let output = health(format!("0.0.0.0:{}", gateway.http_address().port()));
     assert_eq!(output.status.code(), Some(1), "{output:?}");
-    assert!(String::from_utf8_lossy(&output.stderr).contains("Postgres"), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("PostgreSQL is unavailable"), "{output:?}");
 }
 
 /// Something else on the port, which takes the question and says nothing.

@@ -7,15 +7,16 @@ use store::MAX_PARTITIONS;
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Topics")]
 pub struct DeclaredTopicsConfig {
-    /// Topic that is made at the start if it is missing, as in orders:6:retention.ms=86400000; to be repeated, or
-    /// separated by semicolons
+    /// Topic to create at startup if it does not exist, such as `orders:6:retention.ms=86400000`
     ///
-    /// Without PARTITIONS it gets --num-partitions. One that is there gets more partitions if it has fewer, and keeps
-    /// its configurations; `check` says where it differs.
-    #[arg(long = "topic", value_name = "NAME[:PARTITIONS[:CONFIG=VALUE,…]]", value_delimiter = ';')]
+    /// Repeat the option or separate topics with semicolons. PARTITIONS defaults to `--num-partitions` for a new topic.
+    ///
+    /// An existing topic with fewer than PARTITIONS partitions is expanded. Partitions are never removed and the
+    /// topic's configuration is not changed; `check` reports the differences.
+    #[arg(long = "topic", value_name = "NAME[:PARTITIONS[:CONFIG=VALUE,...]]", value_delimiter = ';')]
     pub topics: Vec<DeclaredTopic>,
 
-    /// File with such topics, one in a line; empty lines and those that begin with # are passed over
+    /// File with one `--topic` declaration per line; blank lines and lines starting with `#` are ignored
     #[arg(long, value_name = "FILE")]
     pub topics_file: Option<PathBuf>,
 }
@@ -43,7 +44,7 @@ impl FromStr for DeclaredTopic {
 
 fn parse_partitions(text: &str) -> Result<i32, String> {
     let count = text.parse().ok().filter(|count| (1..=MAX_PARTITIONS).contains(count));
-    count.ok_or_else(|| format!("{text:?} is no number of partitions from 1 to {MAX_PARTITIONS}"))
+    count.ok_or_else(|| format!("invalid partition count {text:?}; expected a number from 1 to {MAX_PARTITIONS}"))
 }
 
 /// An item without `=` belongs to the value before it, which is a list: `cleanup.policy=compact,delete`.
@@ -53,13 +54,13 @@ fn parse_configs(text: &str) -> Result<BTreeMap<String, String>, String> {
         match (item.split_once('='), configs.last_mut()) {
             (Some((name, value)), _) => configs.push((name.trim().to_owned(), value.trim().to_owned())),
             (None, Some((_, list))) => list.extend([",", item.trim()]),
-            (None, None) => return Err(format!("{item:?} is not CONFIG=VALUE")),
+            (None, None) => return Err(format!("invalid topic configuration {item:?}; expected CONFIG=VALUE")),
         }
     }
     let mut found = BTreeMap::new();
     for (name, value) in configs {
         if found.insert(name.clone(), value).is_some() {
-            return Err(format!("{name} is there twice"));
+            return Err(format!("topic configuration {name} is set twice"));
         }
     }
     Ok(found)

@@ -99,6 +99,7 @@ impl FromStr for SecurityProtocol {
 
     fn from_str(name: &str) -> Result<Self, Self::Err> {
         ValueEnum::from_str(name, true)
+            .map_err(|_| "unknown security protocol; expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL".to_owned())
     }
 }
 
@@ -157,12 +158,15 @@ impl Listeners<'_> {
             let name = name.as_deref().unwrap_or(SecurityProtocol::Plaintext.name());
             let protocol = protocol_of(name).ok_or_else(|| {
                 Contradiction::new(format!(
-                    "--listen {name}://{listen}: {name} is no protocol; add {name}:PROTOCOL to --listener-security-protocol-map"
+                    "--listen {name}://{listen}: listener {name} has no security protocol; add {name}:PROTOCOL to \
+                     --listener-security-protocol-map"
                 ))
             })?;
             if let Some(other) = listeners.iter().find(|other| other.name == name || is_same(other.listen, *listen)) {
                 let other = format!("{}://{}", other.name, other.listen);
-                return Err(Contradiction::new(format!("--listen has {other} and {name}://{listen}")));
+                return Err(Contradiction::new(format!(
+                    "--listen: {other} conflicts with {name}://{listen}; each listener needs a unique name and address"
+                )));
             }
             let max_connections = self.limits.and_then(|limits| limits.0.get(name).copied());
             let (name, listen) = (name.to_owned(), *listen);
@@ -170,7 +174,9 @@ impl Listeners<'_> {
         }
         let is_there = |name: &String| listeners.iter().any(|listener| listener.name == *name);
         if let Some(name) = self.limits.iter().flat_map(|limits| limits.0.keys()).find(|name| !is_there(name)) {
-            return Err(Contradiction::new(format!("--listener-max-connections has {name}, and --listen not")));
+            return Err(Contradiction::new(format!(
+                "--listener-max-connections: listener {name} is not defined in --listen"
+            )));
         }
         for (name, advertised) in self.advertise.iter().flat_map(|advertise| &advertise.0) {
             let is_only = listeners.len() == 1;
@@ -180,8 +186,13 @@ impl Listeners<'_> {
             });
             let listener = listener.filter(|listener| listener.advertised.is_none()).ok_or_else(|| {
                 Contradiction::new(match name {
-                    Some(name) => format!("--advertise has {name}://{advertised}, and --listen not one such listener"),
-                    None => format!("--advertise {advertised} does not say for which listener of --listen"),
+                    Some(name) => format!(
+                        "--advertise {name}://{advertised}: listener {name} is not defined in --listen \
+                         or is advertised twice"
+                    ),
+                    None => format!(
+                        "--advertise {advertised} is ambiguous; specify one NAME://HOST:PORT per listener in --listen"
+                    ),
                 })
             })?;
             listener.advertised = Some(advertised.clone());
@@ -189,15 +200,16 @@ impl Listeners<'_> {
         for ListenerConfig { name, listen, advertised, .. } in &listeners {
             Contradiction::unless(!listen.ip().is_unspecified() || advertised.is_some(), || {
                 format!(
-                    "--listen {name}://{listen} names no address that clients can connect to; add --advertise HOST:PORT"
+                    "--listen {name}://{listen} is a wildcard address; add --advertise {name}://HOST:PORT with an \
+                     address that clients can reach"
                 )
             })?;
             let told = advertised.as_ref().and_then(|advertised| advertised.host.parse::<IpAddr>().ok());
             Contradiction::unless(!told.is_some_and(|ip| ip.is_unspecified()), || {
-                format!("--advertise of {name} names no address that clients can connect to")
+                format!("--advertise: listener {name} has a wildcard address; use one that clients can reach")
             })?;
             Contradiction::unless(!is_same(*listen, self.http_listen), || {
-                format!("--listen and --http-listen are both {listen}")
+                format!("--listen and --http-listen both use {listen}; change one of the ports")
             })?;
         }
         Ok(listeners)
@@ -264,11 +276,11 @@ mod tests {
         for (listen, advertise, word) in [
             ("INTERNAL://127.0.0.1:9092", None, "--listener-security-protocol-map"),
             ("127.0.0.1:1,127.0.0.1:2", None, "PLAINTEXT"),
-            ("SSL://127.0.0.1:1,127.0.0.1:1", None, "--listen has"),
-            ("SSL://127.0.0.1:1,127.0.0.1:2", Some("kafka:1"), "for which listener"),
-            ("127.0.0.1:1", Some("SSL://kafka:1"), "not one such listener"),
+            ("SSL://127.0.0.1:1,127.0.0.1:1", None, "unique name and address"),
+            ("SSL://127.0.0.1:1,127.0.0.1:2", Some("kafka:1"), "is ambiguous"),
+            ("127.0.0.1:1", Some("SSL://kafka:1"), "listener SSL is not defined"),
             ("0.0.0.0:1", None, "--advertise"),
-            ("0.0.0.0:1", Some("[::]:1"), "--advertise of PLAINTEXT"),
+            ("0.0.0.0:1", Some("[::]:1"), "--advertise: listener PLAINTEXT"),
             ("127.0.0.1:9644", None, "--http-listen"),
             ("kafka:9092", None, "kafka:9092"),
         ] {

@@ -6,16 +6,18 @@ use super::{DelegationTokensConfig, OauthBearerConfig};
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "SASL")]
 pub struct SaslConfig {
-    /// How clients may log in [sasl.enabled.mechanisms]. The passwords of PLAIN and SCRAM are those of `pgqueue-gateway users`
+    /// Comma-separated SASL mechanisms that clients can use (Kafka: `sasl.enabled.mechanisms`)
+    ///
+    /// Manage SCRAM and PLAIN passwords with `pgqueue-gateway users`.
     #[arg(long, value_delimiter = ',', default_value = "SCRAM-SHA-256,SCRAM-SHA-512", value_name = "MECHANISM")]
     pub sasl_enabled_mechanisms: Vec<Mechanism>,
 
-    /// Whose passwords PLAIN takes. What a client may do, ACLs say in all cases
-    #[arg(long, default_value = "users", value_name = "WORD")]
+    /// Where SASL/PLAIN passwords are verified; ACLs apply with every value
+    #[arg(long, default_value = "users", value_name = "SOURCE")]
     pub sasl_plain_passwords: PasswordsOf,
 
-    /// Milliseconds after which a client has to log in again, on the same connection; 0: never
-    /// [connections.max.reauth.ms]
+    /// Maximum time before a SASL client must reauthenticate, in milliseconds; 0 sets no limit
+    /// (Kafka: `connections.max.reauth.ms`)
     #[arg(long, default_value_t = 0, value_name = "MS")]
     pub connections_max_reauth_ms: u64,
 
@@ -49,25 +51,27 @@ impl SaslConfig {
 /// Who has the passwords of PLAIN.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum PasswordsOf {
-    /// Those of `pgqueue-gateway users`
+    /// The users managed with `pgqueue-gateway users`
     Users,
-    /// Those of the database's roles. Each login makes a connection to Postgres for a moment
+    /// PostgreSQL roles. Each authentication briefly opens a database connection
     Roles,
-    /// The same, and records are written and read as the client's role: its privileges and row security apply
+    /// Like `roles`, but records are also read and written as that role, so its privileges and row-level security apply
     ActingRoles,
 }
 
 /// Ways to log in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, ValueEnum)]
 pub enum Mechanism {
-    /// User and password as they are: only where TLS hides them
+    /// Cleartext user name and password. Use only with TLS
     #[value(name = "PLAIN")]
     Plain,
+    /// Challenge-response password authentication with SHA-256
     #[value(name = "SCRAM-SHA-256")]
     ScramSha256,
+    /// Challenge-response password authentication with SHA-512
     #[value(name = "SCRAM-SHA-512")]
     ScramSha512,
-    /// By a token that somebody else has issued
+    /// JSON Web Token (JWT) from an identity provider
     #[value(name = "OAUTHBEARER")]
     OauthBearer,
 }

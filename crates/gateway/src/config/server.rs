@@ -13,53 +13,66 @@ use super::{
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Server")]
 pub struct ServerConfig {
-    /// Addresses of the Kafka port [listeners], several with commas. NAME is a protocol: PLAINTEXT, SSL, SASL_PLAINTEXT or
-    /// SASL_SSL; without one it is PLAINTEXT. Port 0 takes a free one
+    /// Comma-separated addresses on which to accept Kafka connections (Kafka: `listeners`)
+    ///
+    /// NAME is `PLAINTEXT` (the default), `SSL`, `SASL_PLAINTEXT`, `SASL_SSL` or a name defined in
+    /// `--listener-security-protocol-map`. IP cannot be a host name. Port 0 selects a free port.
     #[arg(long, visible_alias = "listeners", default_value = "127.0.0.1:9092", value_name = "[NAME://]IP:PORT")]
     pub listen: Addresses<SocketAddr>,
 
-    /// Host and port that clients of each listener are told to connect to [advertised.listeners]; default: --listen
+    /// Comma-separated addresses that clients use to connect, one per listener (Kafka: `advertised.listeners`)
+    ///
+    /// Defaults to the `--listen` address, and is required for a listener on `0.0.0.0` or `[::]`. NAME can be omitted
+    /// if there is only one listener.
     #[arg(long, visible_alias = "advertised-listeners", value_name = "[NAME://]HOST:PORT")]
     pub advertise: Option<Addresses<HostPort>>,
 
-    /// Connections of one listener at the same time, where it may have fewer than --max-connections; several with commas
-    /// [listener.name.NAME.max.connections]
+    /// Comma-separated connection limits for individual listeners (Kafka: `listener.name.NAME.max.connections`)
+    ///
+    /// `--max-connections` still limits the total.
     #[arg(long, value_name = "NAME:N")]
     pub listener_max_connections: Option<ByListener<u32>>,
 
-    /// Protocols of listeners that have names of their own, several with commas [listener.security.protocol.map]
+    /// Comma-separated security protocols for custom listener names (Kafka: `listener.security.protocol.map`)
+    ///
+    /// For example, `INTERNAL:PLAINTEXT,EXTERNAL:SASL_SSL`.
     #[arg(long, value_name = "NAME:PROTOCOL")]
     pub listener_security_protocol_map: Option<ByListener<SecurityProtocol>>,
 
     // Not 8081, where clients expect a schema registry beside their Kafka.
-    /// Address of the HTTP port (health, metrics, lag of groups)
+    /// Address of the HTTP server for health checks, metrics and consumer lag
     #[arg(long, default_value = "127.0.0.1:9644", value_name = "IP:PORT")]
     pub http_listen: SocketAddr,
 
-    /// Protocol of the HTTP port, named like those of Kafka listeners. With SSL it is HTTPS, with SASL requests say who asks, by
-    /// user and password (Basic) or by a token (Bearer). Health is told to everybody
+    /// Security protocol of the HTTP server
+    ///
+    /// `SSL` and `SASL_SSL` enable HTTPS. `SASL_PLAINTEXT` and `SASL_SSL` require Basic or Bearer authentication,
+    /// except for health checks.
     #[arg(long, default_value = "PLAINTEXT", value_name = "PROTOCOL")]
     pub http_security_protocol: SecurityProtocol,
 
-    /// Series of one metric by topic and partition, with or without the group, at the most; all others are added up in
-    /// one more, whose labels say other
+    /// Maximum number of series in each metric with topic and partition labels
+    ///
+    /// The remaining series are aggregated into one series labeled `other`.
     #[arg(long, default_value_t = 10_000, value_name = "N", value_parser = clap::value_parser!(u32).range(0..=1_000_000))]
     pub metrics_max_series: u32,
 
-    /// Id of this broker [node.id]
+    /// Broker ID, which must be unique among the gateways that share the tables (Kafka: `node.id`)
     #[arg(long, default_value_t = 1, value_name = "N", value_parser = clap::value_parser!(i32).range(0..))]
     pub node_id: i32,
 
-    /// Where this broker is, such as an availability zone [broker.rack]. Consumers with a client.rack read from a broker that is
-    /// there, whoever leads the partition (KIP-392)
+    /// Rack or availability zone of this gateway (Kafka: `broker.rack`)
+    ///
+    /// Consumers that set `client.rack` fetch from a gateway in the same rack, even if it is not the partition leader
+    /// (KIP-392).
     #[arg(long, value_name = "NAME")]
     pub broker_rack: Option<String>,
 
-    /// Do not change the schema at start; refuse one that is not up to date
+    /// Do not migrate the schema at startup; fail if it is not up to date
     #[arg(long)]
     pub no_migrate: bool,
 
-    /// Milliseconds that running requests get to finish at shutdown
+    /// Time that in-flight requests have to finish during shutdown, in milliseconds
     #[arg(long, default_value_t = 5_000, value_name = "MS")]
     pub drain_ms: u64,
 
@@ -109,9 +122,9 @@ impl ServerConfig {
     pub(super) fn check(&self) -> Result<(), Contradiction> {
         let listeners = self.listeners()?;
         let secured = listeners.iter().find(|listener| listener.protocol.has_tls());
-        let secured = secured.map(|listener| format!("--listen has {}", listener.name));
+        let secured = secured.map(|listener| format!("listener {} in --listen", listener.name));
         let protocol = self.http_security_protocol;
-        let http = protocol.has_tls().then(|| format!("--http-security-protocol is {}", protocol.name()));
+        let http = protocol.has_tls().then(|| format!("--http-security-protocol {}", protocol.name()));
         self.tls.check(secured.or(http))?;
         self.sasl.oauth_bearer.check(self.sasl.sasl_enabled_mechanisms.contains(&Mechanism::OauthBearer))?;
         self.groups.check()?;

@@ -8,40 +8,50 @@ use super::{Contradiction, PrincipalMapping};
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "TLS")]
 pub struct TlsConfig {
-    /// PEM files with the certificate, its chain and its private key, in one file or in several with commas; read again when
-    /// they change [ssl.keystore.location with the type PEM]
+    /// Comma-separated PEM files with the server certificate, chain and private key (Kafka: `ssl.keystore.location`)
+    ///
+    /// One file can contain all three. The files are reloaded when they change.
     #[arg(long, value_delimiter = ',', value_name = "FILE")]
     pub ssl_keystore_location: Vec<PathBuf>,
 
-    /// PEM files with the authorities whose clients' certificates are valid; read again when they change
-    /// [ssl.truststore.location with the type PEM]
+    /// Comma-separated PEM files with the CA certificates for verifying clients (Kafka: `ssl.truststore.location`)
+    ///
+    /// The files are reloaded when they change.
     #[arg(long, value_delimiter = ',', value_name = "FILE")]
     pub ssl_truststore_location: Vec<PathBuf>,
 
-    /// PEM files with the lists of certificates that these authorities have revoked; read again when they change
+    /// Comma-separated PEM files with certificate revocation lists (CRLs) for client certificates
+    ///
+    /// The files are reloaded when they change.
     #[arg(long, value_delimiter = ',', value_name = "FILE")]
     pub ssl_crl_location: Vec<PathBuf>,
 
-    /// Whether clients of SSL listeners show a certificate; those of SASL_SSL are never asked [ssl.client.auth]
-    #[arg(long, default_value = "none", value_name = "WORD")]
+    /// Client certificate authentication (mutual TLS) on `SSL` listeners (Kafka: `ssl.client.auth`)
+    ///
+    /// Requires `--ssl-truststore-location`. `SASL_SSL` listeners never request a client certificate.
+    #[arg(long, default_value = "none", value_name = "MODE")]
     pub ssl_client_auth: ClientAuth,
 
-    /// Versions of TLS [ssl.enabled.protocols]
+    /// Comma-separated TLS versions to accept (Kafka: `ssl.enabled.protocols`)
     #[arg(long, value_delimiter = ',', default_value = "TLSv1.2,TLSv1.3", value_name = "VERSION")]
     pub ssl_enabled_protocols: Vec<TlsVersion>,
 
-    /// How the name of a client's certificate becomes its user: RULE:PATTERN/REPLACEMENT/ with L or U behind it for small or
-    /// capital letters, or DEFAULT for the whole name; several with commas, the first that matches counts
-    /// [ssl.principal.mapping.rules]
+    /// Comma-separated rules that map a client certificate's distinguished name to a user name
+    /// (Kafka: `ssl.principal.mapping.rules`)
+    ///
+    /// A rule is `DEFAULT`, which keeps the whole name, or `RULE:PATTERN/REPLACEMENT/`, optionally followed by `L`
+    /// (lowercase) or `U` (uppercase). The first matching rule applies. If none matches, the client is rejected.
     #[arg(long, default_value = "DEFAULT", value_name = "RULES")]
     pub ssl_principal_mapping_rules: PrincipalMapping,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum ClientAuth {
+    /// Do not request a certificate
     None,
-    /// A client without one is ANONYMOUS.
+    /// Request a certificate; a client without one is `User:ANONYMOUS`
     Requested,
+    /// Reject clients without a valid certificate
     Required,
 }
 
@@ -57,12 +67,12 @@ impl TlsConfig {
     /// `need`: which option asks for TLS, if one does.
     pub(super) fn check(&self, need: Option<String>) -> Result<(), Contradiction> {
         if let Some(need) = need.filter(|_| self.ssl_keystore_location.is_empty()) {
-            let words = format!("{need}, which needs a certificate: add --ssl-keystore-location FILE");
+            let words = format!("{need} requires a TLS certificate; add --ssl-keystore-location FILE");
             return Err(Contradiction::new(words));
         }
         let asks = self.ssl_client_auth != ClientAuth::None;
         Contradiction::unless(!asks || !self.ssl_truststore_location.is_empty(), || {
-            "--ssl-client-auth needs the authorities of clients: add --ssl-truststore-location FILE".to_owned()
+            "--ssl-client-auth requires trusted CA certificates; add --ssl-truststore-location FILE".to_owned()
         })
     }
 }

@@ -4,18 +4,16 @@ use clap::Args;
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Transactions")]
 pub struct TransactionsConfig {
-    /// Milliseconds of the longest time-out that a producer may ask for its transactions
-    /// [transaction.max.timeout.ms]
+    /// Maximum transaction timeout that a producer can request, in milliseconds (Kafka: `transaction.max.timeout.ms`)
     #[arg(long, default_value_t = 900_000, value_name = "MS", value_parser = clap::value_parser!(i32).range(1..))]
     pub transaction_max_timeout_ms: i32,
 
-    /// Milliseconds after which a transactional id that nobody uses is forgotten
-    /// [transactional.id.expiration.ms]
+    /// Time after which an unused transactional ID expires, in milliseconds (Kafka: `transactional.id.expiration.ms`)
     #[arg(long, default_value_t = 604_800_000, value_name = "MS", value_parser = clap::value_parser!(i32).range(1..))]
     pub transactional_id_expiration_ms: i32,
 
-    /// Milliseconds between two looks for transactions whose time is up
-    /// [transaction.abort.timed.out.transaction.cleanup.interval.ms]
+    /// Interval between checks that abort timed-out transactions, in milliseconds
+    /// (Kafka: `transaction.abort.timed.out.transaction.cleanup.interval.ms`)
     #[arg(long, default_value_t = 10_000, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..))]
     pub transaction_abort_interval_ms: u64,
 }

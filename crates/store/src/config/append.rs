@@ -6,26 +6,29 @@ use crate::record::{PayloadCompression, StorageFormat};
 
 /// How records are written.
 #[derive(Debug, Clone, Args)]
-#[command(next_help_heading = "Records")]
+#[command(next_help_heading = "Storage")]
 pub struct AppendConfig {
-    /// Compression of stored payloads, in pgQueue's own format
+    /// Compression of record values in topics stored as rows, in pgQueue's format
     #[arg(long, default_value = "none", value_name = "CODEC")]
     pub payload_compression: PayloadCompression,
 
-    /// pgqueue.storage.format of the topics that are made from now on and do not say it
+    /// Storage format of new topics that do not set `pgqueue.storage.format`
     ///
-    /// Compacted topics are rows in any case.
+    /// Compacted topics are always stored as rows.
     #[arg(long, value_enum, default_value = "rows", value_name = "FORMAT")]
     pub default_storage_format: StorageFormat,
 
-    /// Connections that write records, each with one transaction at a time
+    /// Number of connections that write records concurrently, from 1 to 64
     ///
-    /// One more writes to partitions whose lock somebody else has had: a pgQueue client, another gateway, SQL.
-    /// While a very large batch is written, a spare writer serves other partitions on a read connection.
+    /// One additional connection writes to partitions that were found locked by a pgQueue client, another gateway or a
+    /// SQL session. While a very large batch is being written, a spare writer serves other partitions on a read
+    /// connection.
     #[arg(long, default_value_t = 2, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=64))]
     pub append_writers: u32,
 
-    /// Bytes of records that one write transaction takes, unless a single batch is larger
+    /// Maximum size of the records written in one PostgreSQL transaction, in bytes
+    ///
+    /// A single record batch can exceed this limit.
     #[arg(long, default_value_t = 8_388_608, value_name = "BYTES", value_parser = clap::value_parser!(u32).range(1_024..))]
     pub append_transaction_bytes: u32,
 

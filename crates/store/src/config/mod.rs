@@ -26,13 +26,15 @@ pub struct StoreConfig {
     #[command(flatten)]
     pub retention: RetentionConfig,
 
-    /// Bytes of records at the ends of partitions that are kept in memory for their readers; 0 keeps none
-    #[arg(long, default_value_t = 33_554_432, value_name = "BYTES", help_heading = "Records")]
+    /// Memory for caching the newest records of all partitions, in bytes; 0 disables the cache
+    #[arg(long, default_value_t = 33_554_432, value_name = "BYTES", help_heading = "Storage")]
     pub tail_cache_bytes: u32,
 
-    /// URL of the same database past a pooler in transaction mode, which LISTEN does not get through;
-    /// for one connection while other gateways live; default: --database-url
-    #[arg(long, value_name = "URL", hide_env_values = true, help_heading = "Postgres")]
+    /// Connection string for LISTEN that bypasses the connection pooler; defaults to `--database-url`
+    ///
+    /// Set this when several gateways run behind a pooler in transaction mode, which does not support LISTEN. It must
+    /// point to the same database, and is used for one connection while other gateways are running.
+    #[arg(long, value_name = "URL", hide_env_values = true, help_heading = "PostgreSQL")]
     pub direct_database_url: Option<String>,
 
     /// How long a topic is believed to be as it was last seen.
@@ -72,14 +74,15 @@ impl StoreConfig {
             &self.postgres;
         Tables::new(schema, table_prefix)?;
         if min > max {
-            let reason = format!("--db-min-connections {min} is more than --db-max-connections {max}");
+            let reason = format!("--db-min-connections {min} must not exceed --db-max-connections {max}");
             return Err(StoreError::InvalidConfig(reason));
         }
         let writing = self.append.connections();
         if *max < writing + 2 {
             let reason = format!(
-                "--db-max-connections {max} is too few: --append-writers {} takes {writing}, and all else needs 2",
-                self.append.append_writers
+                "--db-max-connections {max} is too low for --append-writers {}; raise it to at least {}",
+                self.append.append_writers,
+                writing + 2
             );
             return Err(StoreError::InvalidConfig(reason));
         }

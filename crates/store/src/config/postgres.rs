@@ -6,70 +6,83 @@ use crate::schema::{PartitionInterval, SchemaProfile};
 
 /// How Postgres is found, and how its tables are laid out.
 #[derive(Debug, Clone, Args)]
-#[command(next_help_heading = "Postgres")]
+#[command(next_help_heading = "PostgreSQL")]
 pub struct PostgresConfig {
-    /// Connection URL: postgres://USER:PASSWORD@HOST:PORT/DATABASE
+    /// PostgreSQL connection string, such as `postgres://USER:PASSWORD@HOST:PORT/DATABASE`
     ///
-    /// Accepts libpq's parameters (as in ?sslmode=verify-full), keyword=value strings and PG* variables.
-    /// Of several servers, HOST1:PORT,HOST2:PORT, the primary is used,
-    /// also when that becomes another one. A pooler in transaction mode must keep track of prepared statements
-    /// (PgBouncer 1.21 or newer with max_prepared_statements).
+    /// Required, except by `dev`. Accepts libpq parameters (such as `?sslmode=verify-full`), `keyword=value` strings
+    /// and `PG*` variables. With multiple hosts (`HOST1:PORT,HOST2:PORT`), the gateway connects to the primary and
+    /// follows a failover.
+    ///
+    /// A connection pooler in transaction mode must support prepared statements (PgBouncer 1.21 or later with
+    /// `max_prepared_statements`).
     #[arg(long, value_name = "URL", hide_env_values = true, hide_default_value = true)]
     pub database_url: Option<String>,
 
-    /// File with the password of the URL's user, where the URL has none; a new one counts for new connections within seconds
+    /// File that contains the database password
+    ///
+    /// The file is reloaded every 5 seconds, and new connections use the latest password. The connection string must
+    /// not contain a password.
     #[arg(long, value_name = "FILE", conflicts_with = "database_password_command")]
     pub database_password_file: Option<PathBuf>,
 
-    /// Command of the shell that prints that password, as for tokens that soon expire; it is run again every minute
+    /// Shell command that prints the database password, for short-lived tokens
+    ///
+    /// The command runs every minute and times out after 30 seconds. It cannot be combined with
+    /// `--database-password-file` or a password in the connection string.
     #[arg(long, value_name = "COMMAND", hide_env_values = true)]
     pub database_password_command: Option<String>,
 
-    /// Schema that holds the pgQueue tables
+    /// Schema that contains the pgQueue tables
     ///
-    /// Lower-case letters, digits and underscores, at most 63 of them.
+    /// Up to 63 lowercase letters, digits and underscores.
     #[arg(long, default_value = "queue", value_name = "NAME")]
     pub schema: String,
 
-    /// Prefix of every table, as in metadata_queue_message
+    /// Prefix of table and function names, as in `metadata_queue_message`
     ///
-    /// Lower-case letters, digits and underscores, at most 24 of them.
+    /// Up to 24 lowercase letters, digits and underscores.
     #[arg(long, default_value = "metadata_queue", value_name = "NAME")]
     pub table_prefix: String,
 
-    /// Keys of a newly made message table: the lean set, or DataHub's to the letter
+    /// Keys and indexes to use when creating the pgQueue tables
     #[arg(long, default_value = "lean", value_name = "PROFILE")]
     pub schema_profile: SchemaProfile,
 
-    /// Connections that are kept open though nobody uses them
+    /// Minimum number of pooled connections to keep open when idle
     ///
-    /// Half of them to look up records and topics, half for groups, offsets and the rest.
+    /// They are split between the two pools described under `--db-max-connections`.
     #[arg(long, default_value_t = 2, value_name = "N")]
     pub db_min_connections: u32,
 
-    /// Connections at the most, beside one for the coordinator's lease and one for LISTEN
+    /// Maximum number of PostgreSQL connections for serving requests
     ///
-    /// --append-writers and one more write records. The others are shared out evenly between two uses, neither of which
-    /// takes the other's: records and topics are looked up; groups, offsets and changes of topics, which may have to wait
-    /// for a lock. A migration uses two more while it runs.
+    /// Must be at least `--append-writers` + 3. Writers use `--append-writers` + 1 connections. The rest are split
+    /// evenly between a pool for reading records and topics and a pool for groups, offsets and topic changes, which can
+    /// wait for locks.
+    ///
+    /// In addition, the gateway uses one connection for the coordinator lease, one for LISTEN and two during a
+    /// migration.
     #[arg(long, default_value_t = 16, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub db_max_connections: u32,
 
-    /// Milliseconds after which an unused connection is closed, unless it is one of --db-min-connections
+    /// Idle time after which a connection beyond `--db-min-connections` is closed, in milliseconds
     #[arg(long, default_value_t = 600_000, value_name = "MS", value_parser = clap::value_parser!(u64).range(1_000..))]
     pub db_idle_timeout_ms: u64,
 
-    /// Milliseconds after which a connection is replaced by a new one when it is next unused
+    /// Maximum age of a pooled connection, in milliseconds
     ///
-    /// Those that write records and the coordinator's lease keep theirs as long as it works.
+    /// An older connection is replaced when it next becomes idle. Writer and coordinator lease connections are exempt.
     #[arg(long, default_value_t = 1_800_000, value_name = "MS", value_parser = clap::value_parser!(u64).range(1_000..))]
     pub db_max_lifetime_ms: u64,
 
-    /// Length of one time partition of the message table: 1 hour, 6 hours, 12 hours, 1 day, 1 week or 1 month
+    /// Time range covered by each time partition of the message table
+    ///
+    /// One of `1 hour`, `6 hours`, `12 hours`, `1 day`, `1 week` or `1 month`.
     #[arg(long, default_value = "1 day", value_name = "INTERVAL")]
     pub time_partition_interval: PartitionInterval,
 
-    /// Time partitions that are made ahead
+    /// Number of future time partitions to create in advance
     #[arg(long, default_value_t = 4, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000))]
     pub time_partition_premake: u32,
 
