@@ -1,9 +1,11 @@
-# Postgres, two gateways on it, Prometheus and Grafana:
+# PostgreSQL, two gateways, Prometheus (localhost:9090) and Grafana (localhost:3000):
 #   docker compose -f docker/compose.yaml up -d --wait
 #   kcat -b localhost:9092 -L
 #
-# Clients on this machine reach the gateways as localhost:9092 and localhost:9093. For clients elsewhere, other containers
-# too, set ADVERTISE to a name or address of this machine that they can connect to.
+# Clients on this host connect to localhost:9092 and localhost:9093. For clients on other hosts or in containers, set
+# ADVERTISE to a name or address of this host that they can reach.
+#
+# Both Kafka ports are published on all interfaces, without TLS or authentication. See docs/security.md.
 
 x-gateway: &gateway
   image: pgqueue-gateway
@@ -17,7 +19,8 @@ x-gateway: &gateway
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  # Running requests get 5 s to finish (--drain-ms), what they wrote a few more.
+  # Allow time for a graceful shutdown: up to --drain-ms (5 s) to move clients to other gateways, the same again
+  # for requests in progress, and a few seconds for queued writes.
   stop_grace_period: 20s
 
 services:
@@ -30,7 +33,7 @@ services:
     volumes:
       - postgres:/var/lib/postgresql/data
     healthcheck:
-      # Over TCP: while the database is being made, the server listens on its Unix socket only.
+      # Check over TCP: during initialization, a temporary server accepts connections on the Unix socket.
       test: [CMD, pg_isready, -q, -h, postgres, -U, gateway]
       interval: 1s
       retries: 60
@@ -64,7 +67,7 @@ services:
     image: grafana/grafana:12.1.0
     restart: unless-stopped
     environment:
-      # Looking needs no login; the password of `admin` is Grafana's default and asked to be changed.
+      # Dashboards can be viewed without signing in. The `admin` user has Grafana's default password; change it.
       GF_AUTH_ANONYMOUS_ENABLED: "true"
     volumes:
       - ./grafana/provisioning:/etc/grafana/provisioning:ro

@@ -1,6 +1,7 @@
-# Two gateways on a Postgres that is there already. Put its URL into the Secret, then
+# Two gateways for an existing PostgreSQL database. Build docker/Dockerfile, push the image to your registry and set
+# `image` below. Put the database URL in the Secret, then run:
 #   kubectl apply -f docker/kubernetes.yaml
-# Clients in the cluster start at pgqueue-gateway:9092.
+# Clients in the same namespace use bootstrap.servers=pgqueue-gateway:9092.
 
 apiVersion: v1
 kind: Secret
@@ -9,7 +10,7 @@ metadata:
 stringData:
   database-url: postgres://user:password@postgres/database
 ---
-# Where clients start, and load balancers ask.
+# The bootstrap address for clients.
 apiVersion: v1
 kind: Service
 metadata:
@@ -20,7 +21,7 @@ spec:
   ports:
     - {name: kafka, port: 9092, targetPort: kafka}
 ---
-# Gives each gateway a name of its own, which is the address that Metadata tells.
+# A headless Service that gives each gateway the DNS name that it advertises to clients.
 apiVersion: v1
 kind: Service
 metadata:
@@ -28,13 +29,13 @@ metadata:
   labels: {app: pgqueue-gateway}
 spec:
   clusterIP: None
-  # While Postgres is away no gateway is ready. Clients are to keep the one they have, which tells them to try again.
+  # No gateway is ready while PostgreSQL is unavailable. Keep the DNS records so that clients can continue to retry.
   publishNotReadyAddresses: true
   selector: {app: pgqueue-gateway}
   ports:
     - {name: kafka, port: 9092, targetPort: kafka}
 ---
-# Not for disks, which a gateway does not need, but for names and numbers that stay.
+# A StatefulSet provides stable host names and node IDs. The gateway needs no volumes.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -53,7 +54,8 @@ spec:
         prometheus.io/port: "9644"
     spec:
       automountServiceAccountToken: false
-      # Running requests get 5 s to finish (--drain-ms), what they wrote a few more.
+      # Allow time for a graceful shutdown: up to --drain-ms (5 s) to move clients to other gateways, the same again
+      # for requests in progress, and a few seconds for queued writes.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
@@ -65,7 +67,7 @@ spec:
             - name: PGQUEUE_GATEWAY_DATABASE_URL
               valueFrom:
                 secretKeyRef: {name: pgqueue-gateway, key: database-url}
-            # Kubernetes 1.28 and later label each pod with its number: 0, 1, …
+            # The pod-index label (0, 1, ...) requires Kubernetes 1.28 or later.
             - name: PGQUEUE_GATEWAY_NODE_ID
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
@@ -80,8 +82,8 @@ spec:
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: http, containerPort: 9644}
-          # A restart does not bring Postgres back, nor is it of use while the first start brings large tables up to date:
-          # liveness is the process alone.
+          # Liveness checks only the process. A restart would not help during a PostgreSQL outage, and would interrupt
+          # a long schema migration.
           livenessProbe:
             httpGet: {path: /health/live, port: http}
           readinessProbe:
@@ -89,7 +91,8 @@ spec:
             periodSeconds: 5
           resources:
             requests: {cpu: 250m, memory: 256Mi}
-            # The limits of memory for requests and answers (--produce-memory-bytes and others) add up to 600 MiB.
+            # By default, --produce-memory-bytes, --fetch-memory-bytes and --other-memory-bytes total 576 MiB. Caches
+            # and connections need additional memory.
             limits: {memory: 1Gi}
           securityContext:
             readOnlyRootFilesystem: true

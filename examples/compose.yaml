@@ -1,4 +1,4 @@
-# What the SQL examples share: Postgres, the gateway under the name `kafka`, and a Kafka client.
+# Services shared by the SQL examples: PostgreSQL, the gateway (as `kafka`) and the kcat client.
 
 services:
   postgres:
@@ -6,7 +6,7 @@ services:
     environment:
       POSTGRES_PASSWORD: postgres
     healthcheck:
-      # Over TCP: while the database is being made, the server listens on its Unix socket only.
+      # Check over TCP: during initialization, a temporary server accepts connections on the Unix socket.
       test: [CMD, pg_isready, -q, -h, postgres]
       interval: 1s
       retries: 60
@@ -23,7 +23,7 @@ services:
       PGQUEUE_GATEWAY_DATABASE_URL: postgres://postgres:postgres@postgres/postgres
       PGQUEUE_GATEWAY_ADVERTISE: kafka:9092
 
-  # docker compose run --rm -T kcat …
+  # Usage: docker compose run --rm -T kcat ARGUMENTS
   kcat:
     image: edenhill/kcat:1.7.1
     profiles: [tools]

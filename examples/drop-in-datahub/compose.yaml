@@ -1,4 +1,4 @@
-# The gateway beside DataHub, in its network and on its tables.
+# Runs the gateway in DataHub's Docker network, on DataHub's pgQueue tables.
 
 services:
   kafka:
@@ -7,13 +7,13 @@ services:
       context: ../..
       dockerfile: docker/Dockerfile
     environment:
-      # As DataHub itself is given them.
+      # The gateway accepts DataHub's own connection variables.
       DATAHUB_PGQUEUE_DATASOURCE_URL: jdbc:postgresql://postgres:5432/datahub
       DATAHUB_PGQUEUE_DATASOURCE_USERNAME: datahub
       DATAHUB_PGQUEUE_DATASOURCE_PASSWORD: datahub
       PGQUEUE_GATEWAY_ADVERTISE: kafka:9092
 
-  # docker compose run --rm -T kcat …
+  # Usage: docker compose run --rm -T kcat ARGUMENTS
   kcat:
     image: edenhill/kcat:1.7.1
     profiles: [tools]

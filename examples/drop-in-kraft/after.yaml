@@ -1,4 +1,5 @@
-# The same with the gateway under the name `kafka`. Where a Postgres is there already, leave out this one.
+# The stack from before.yaml, with the gateway as the `kafka` service. To use an existing PostgreSQL server, change
+# the database URL and remove the `postgres` service and its `depends_on` entry.
 
 services:
   postgres:
@@ -20,7 +21,12 @@ services:
         condition: service_healthy
     environment:
       PGQUEUE_GATEWAY_DATABASE_URL: postgres://postgres:postgres@postgres/postgres
-      PGQUEUE_GATEWAY_ADVERTISE: kafka:9092
+      # One listener for containers and one for the host. For containers only, PGQUEUE_GATEWAY_ADVERTISE=kafka:9092
+      # replaces these three variables.
+      PGQUEUE_GATEWAY_LISTEN: PLAINTEXT://0.0.0.0:9092,HOST://0.0.0.0:29092
+      PGQUEUE_GATEWAY_ADVERTISE: PLAINTEXT://kafka:9092,HOST://localhost:29092
+      PGQUEUE_GATEWAY_LISTENER_SECURITY_PROTOCOL_MAP: HOST:PLAINTEXT
+    ports: ["127.0.0.1:29092:29092"]
 
   app:
     image: python:3.13-slim

@@ -1,4 +1,4 @@
-"""Sends five orders, reads them as a consumer group, commits, and ends."""
+"""Produces five orders, reads them in a consumer group, commits the offsets and prints the orders."""
 
 import os
 

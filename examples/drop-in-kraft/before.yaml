@@ -1,4 +1,4 @@
-# The usual quick start: one Kafka in KRaft mode, and an application that uses it.
+# One Apache Kafka broker in KRaft mode, and an application that uses it.
 
 services:
   kafka:

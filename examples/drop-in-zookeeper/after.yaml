@@ -1,4 +1,5 @@
-# The same with the gateway under the name `broker`. Where a Postgres is there already, leave out this one.
+# The stack from before.yaml, with the gateway as the `broker` service. To use an existing PostgreSQL server, change
+# the database URL and remove the `postgres` service and its `depends_on` entry.
 
 services:
   postgres:

@@ -1,4 +1,4 @@
-# The usual quick start of the years with ZooKeeper: a broker, Schema Registry and Connect.
+# A Kafka broker with ZooKeeper, Schema Registry and Kafka Connect.
 
 services:
   zookeeper:

@@ -1,8 +1,8 @@
--- The records of a topic that a consumer group has not had yet, at most so many of each partition, and moves the group
--- behind them. That is part of the caller's transaction: what it writes and where the group is are committed together,
--- so each record counts exactly once, whatever fails in between.
+-- Returns a consumer group's unread records, up to `most` per partition, and advances the group's offsets. The offsets
+-- commit or roll back with the caller's other writes, so each record is processed exactly once.
 --
--- A second caller of the same group waits for that COMMIT. Kafka clients take groups of their own.
+-- Concurrent calls for the same group and topic wait for each other's transactions. Do not use the same group for Kafka
+-- consumers.
 CREATE OR REPLACE FUNCTION read_records(consumer text, topic text, most int DEFAULT 1000)
 RETURNS TABLE (partition_id int, "offset" bigint, key text, value text)
 LANGUAGE plpgsql AS $$
@@ -24,8 +24,9 @@ BEGIN
            FOR UPDATE OF o
     LOOP
         FOR record IN
-            -- Numbers are committed in their order: nothing turns up later below what was read. A negative priority is
-            -- not a record yet.
+            -- Sequence numbers are assigned in commit order, so no record can appear later below the saved offset.
+            -- Rows with a negative priority are whole batches or compaction placeholders. Stop at the first open Kafka
+            -- transaction, as a read_committed consumer does.
             SELECT m.* FROM queue.metadata_queue_message m
              WHERE m.topic_id = place.topic_id AND m.partition_id = place.partition_id
                AND m.enqueue_seq > place.offset_value AND m.priority >= 0

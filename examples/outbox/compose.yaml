@@ -2,7 +2,7 @@ include:
   - ../compose.yaml
 
 services:
-  # docker compose run --rm shop
+  # Usage: docker compose run --rm shop
   shop:
     image: python:3.13-slim
     profiles: [tools]

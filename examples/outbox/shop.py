@@ -1,4 +1,4 @@
-"""Takes orders. Each is a row and an event, or neither."""
+"""Stores each order and publishes its event in one transaction."""
 
 import json
 import os
@@ -12,5 +12,5 @@ with psycopg.connect(os.environ["DATABASE_URL"], autocommit=True) as connection:
             event = json.dumps({"purchase": row[0], "item": item})
             connection.execute("SELECT queue.metadata_queue_send_json('purchases', %s, %s::jsonb)", (item, event))
             if item == "coffee":
-                # As if the connection broke here, before the COMMIT.
+                # Simulate a failure before the commit.
                 raise psycopg.Rollback
