@@ -32,9 +32,6 @@ async fn prepare_schema(shared: &Shared) -> Result<(), StoreError> {
         return Ok(());
     }
     let report = shared.store.schema.migrate().await?;
-    if !report.applied.is_empty() {
-        info!(scripts = report.applied.join(", "), "applied schema migrations");
-    }
     for drift in &report.drift.repaired {
         warn!(drift = drift.description, statement = drift.repair, "repaired schema drift");
     }
