@@ -115,7 +115,7 @@ error_codes! {
         "the transaction coordinator is no longer current";
     TransactionalIdAuthorizationFailed = 53, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", false,
         "not authorized to use the transactional id";
-    SecurityDisabled = 54, "SECURITY_DISABLED", false, "ACLs are disabled; start the gateway with --authorizer";
+    SecurityDisabled = 54, "SECURITY_DISABLED", false, "ACLs are disabled; start the gateway with --authorizer standard";
     OperationNotAttempted = 55, "OPERATION_NOT_ATTEMPTED", false, "the operation was not attempted";
     KafkaStorageError = 56, "KAFKA_STORAGE_ERROR", true, "storage error";
     LogDirNotFound = 57, "LOG_DIR_NOT_FOUND", false, "no such log directory";
