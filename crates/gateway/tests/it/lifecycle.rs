@@ -69,7 +69,7 @@ async fn readiness_follows_postgres_and_clients_recover() {
 
     gateway.database().server().stop(StopMode::Immediate).unwrap();
     let reason = wait_for_readiness(gateway.http_address(), 503).await;
-    assert!(reason.contains("Postgres"), "{reason}");
+    assert!(reason.contains("PostgreSQL"), "{reason}");
     assert_eq!(get(gateway.http_address(), "/health/live").await.0, 200);
     let refused = client.call(9, produce("t", -1, batch(b"during"))).await;
     assert_eq!(refused.responses[0].partition_responses[0].error_code, 19);
