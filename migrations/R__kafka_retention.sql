@@ -293,7 +293,7 @@ BEGIN
                total.payload_bytes - topic_bytes, total.records - topic_rows) cut
     )
     SELECT t.id, t.start_seq, cut.seq, cut.seq < t.end_seq,
-           CASE WHEN cut.seq > t.from_seq THEN 'size' WHEN cut.seq = t.by_age THEN 'age' ELSE 'done by all groups' END,
+           CASE WHEN cut.seq > t.from_seq THEN 'size' WHEN cut.seq = t.by_age THEN 'age' ELSE 'consumed by all groups' END,
            t.stable_seq < t.end_seq, CASE WHEN has_limit THEN t.stable_seq END,
            t.bytes - freed.bytes, t.payload_bytes - freed.payload_bytes, t.records - freed.records
       FROM trimmed t

@@ -37,7 +37,7 @@ pub struct ExpiredRecords {
     pub from: Offset,
     /// The first that stays: the new start of the log.
     pub until: Offset,
-    /// `age`, `size` or `done by all groups`.
+    /// `age`, `size` or `consumed by all groups`.
     pub reason: String,
 }
 

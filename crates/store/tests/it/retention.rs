@@ -230,7 +230,7 @@ async fn what_all_registered_groups_have_done_goes_but_never_too_soon() {
     let floor = Duration::from_secs(91);
     let soon = store.retention.expired(floor).await.unwrap();
     assert_eq!(soon[0].until.get(), 8, "the ninth was written in second 109");
-    assert_eq!(moved(&store).await, [told("t", 0, 0, 12, "done by all groups")]);
+    assert_eq!(moved(&store).await, [told("t", 0, 0, 12, "consumed by all groups")]);
     assert_eq!(store.retention.delete_rows(100).await.unwrap(), 12);
 
     // A group that has gone without a word.
@@ -245,7 +245,7 @@ async fn what_all_registered_groups_have_done_goes_but_never_too_soon() {
     let silent = later.retention.abandoned(hour).await.unwrap();
     assert_eq!((silent.len(), silent[0].group.as_str(), silent[0].topic.as_str()), (1, "pgqueue", "t"));
     assert_eq!(later.retention.unregister_abandoned(hour).await.unwrap().len(), 1);
-    assert_eq!(moved(&later).await, [told("t", 0, 12, 15, "done by all groups")]);
+    assert_eq!(moved(&later).await, [told("t", 0, 12, 15, "consumed by all groups")]);
 }
 
 /// pgQueue's workers move their offset over messages that follow each other, and here some are missing.
