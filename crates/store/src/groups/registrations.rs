@@ -54,7 +54,7 @@ impl Groups {
         rows.iter().map(read).collect()
     }
 
-    /// Registers a group as a pgQueue worker does.
+    /// Registers a group manually, without marking it as a pgQueue worker group.
     ///
     /// # Errors
     /// As every statement.

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use sqlx::{PgConnection, Row};
-use store::{Isolation, Offset, ReadError, ReadLimit, StorageFormat};
+use store::{Isolation, Offset, ReadError, ReadLimit, Registration, StorageFormat};
 use testkit::TestDatabase;
 use wire::batch::{BatchView, Compression, ProducerFields};
 
@@ -170,6 +170,43 @@ async fn workers_get_past_batches() {
     assert_eq!(worker.offset(log.key(0)).await, 22);
     let lag = log.store.groups.lag(None).await.unwrap();
     assert_eq!((lag[0].records(), lag[0].skips_batches), (0, true));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_manual_registration_does_not_skip_unread_batches() {
+    let database = TestDatabase::new().await;
+    let mut sql = database.connection().await;
+    let mut log = Log::create(&database, 1).await;
+    log.format = StorageFormat::Batches;
+    let as_batches = "UPDATE queue.metadata_queue_topic SET kafka_config = '{\"pgqueue.storage.format\": \"batches\"}'";
+    run(&mut sql, as_batches).await;
+    log.append(0, plain(&["a"; 10])).await.unwrap();
+    run(&mut sql, "SELECT queue.metadata_queue_kafka_note_ends(pg_catalog.now(), NULL)").await;
+    let registration = Registration { group: "g".to_owned(), topic_id: log.topic_id };
+    let after_kafka_heartbeat =
+        "UPDATE queue.metadata_queue_consumer_registration SET last_heartbeat_at = now(), kafka_heartbeat_at = now()";
+    for case in ["new group", "existing Kafka group"] {
+        run(&mut sql, after_kafka_heartbeat).await;
+        log.store.groups.register_consumer(&registration).await.unwrap();
+        assert_eq!(log.store.retention.advance_workers().await.unwrap(), 0, "{case}");
+        assert_eq!(log.store.groups.unregister(&["g"]).await.unwrap(), 0, "{case}: not removed automatically");
+    }
+
+    Worker::new(&database, "g").await.register(log.topic_id).await;
+    log.store.groups.register_consumer(&registration).await.unwrap();
+    assert_eq!(log.store.retention.advance_workers().await.unwrap(), 1, "a worker group keeps its kind");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_records_function_rejects_a_partition_out_of_range() {
+    let database = TestDatabase::new().await;
+    let mut sql = database.connection().await;
+    Log::create(&database, 1).await;
+    for partition in [-1, 1] {
+        let query = sqlx::query("SELECT FROM queue.metadata_queue_records('log', $1)").bind(partition);
+        let error = query.execute(&mut sql).await.unwrap_err();
+        assert_eq!(error.as_database_error().unwrap().code().unwrap(), "42704", "{partition}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -15,7 +15,7 @@ WITH k AS MATERIALIZED (
     -- With the group's last offset on the topic, unless a pgQueue worker is there.
     DELETE FROM {consumer_registration} r
     WHERE r.consumer_group = $1 AND r.topic_id IN (SELECT topic_id FROM gone)
-        AND r.last_heartbeat_at <= r.kafka_heartbeat_at
+        AND r.last_heartbeat_at = r.kafka_heartbeat_at
         AND NOT EXISTS (SELECT FROM {consumer_offset} o
             WHERE o.consumer_group = $1 AND o.topic_id = r.topic_id AND o.id NOT IN (SELECT id FROM gone))
 )

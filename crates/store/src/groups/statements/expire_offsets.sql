@@ -13,7 +13,7 @@ WITH past AS MATERIALIZED (
     -- retention of no offset there begins.
     SELECT p.consumer_group, p.topic_id,
         greatest(CASE WHEN NOT g.has_members THEN g.updated_at END,
-            CASE WHEN r.kafka_heartbeat_at >= r.last_heartbeat_at THEN NULL ELSE r.last_heartbeat_at END) AS used_at
+            CASE WHEN r.kafka_heartbeat_at = r.last_heartbeat_at THEN NULL ELSE r.last_heartbeat_at END) AS used_at
     FROM (SELECT consumer_group, topic_id FROM {consumer_offset}
           UNION SELECT consumer_group, topic_id FROM {consumer_registration}) p
     LEFT JOIN {consumer_registration} r USING (consumer_group, topic_id)
@@ -39,7 +39,7 @@ WITH past AS MATERIALIZED (
 ), unregistered AS (
     DELETE FROM {consumer_registration} r USING past, unneeded u
     WHERE u.consumer_group = r.consumer_group AND u.topic_id = r.topic_id
-        AND r.last_heartbeat_at <= r.kafka_heartbeat_at AND r.last_heartbeat_at < limit_at
+        AND r.last_heartbeat_at = r.kafka_heartbeat_at AND r.last_heartbeat_at < limit_at
         AND NOT EXISTS (SELECT FROM {consumer_offset} o WHERE o.consumer_group = r.consumer_group
             AND o.topic_id = r.topic_id AND o.id NOT IN (SELECT id FROM gone))
 )

@@ -27,7 +27,7 @@ statements! {
           offsets AS (DELETE FROM {consumer_offset} USING fence WHERE consumer_group = $3 RETURNING 1), \
           waiting AS (DELETE FROM {kafka_transaction_offset} USING fence WHERE consumer_group = $3 RETURNING 1), \
           registrations AS (DELETE FROM {consumer_registration} USING fence \
-            WHERE consumer_group = $3 AND last_heartbeat_at <= kafka_heartbeat_at) \
+            WHERE consumer_group = $3 AND last_heartbeat_at = kafka_heartbeat_at) \
         SELECT EXISTS (SELECT FROM groups) AS had_state, \
           (SELECT count(*) FROM offsets) + (SELECT count(*) FROM waiting) AS offsets FROM fence";
 

@@ -28,16 +28,19 @@ statements! {
           floor(extract(epoch FROM last_heartbeat_at) * 1000)::bigint AS last_heartbeat_at_ms \
         FROM {consumer_registration} WHERE topic_id = $1 ORDER BY consumer_group";
 
-    /// ($1 group, $2 topic id).
-    register_consumer: "INSERT INTO {consumer_registration} (consumer_group, topic_id) VALUES ($1, $2) \
-        ON CONFLICT (consumer_group, topic_id) DO UPDATE SET last_heartbeat_at = now()";
+    /// ($1 group, $2 topic id). A `kafka_heartbeat_at` after `last_heartbeat_at` marks a manual registration
+    /// (storage.md D10). A worker's registration keeps its kind.
+    register_consumer: "INSERT INTO {consumer_registration} AS r (consumer_group, topic_id, kafka_heartbeat_at) \
+        VALUES ($1, $2, now() + interval '1 microsecond') \
+        ON CONFLICT (consumer_group, topic_id) DO UPDATE SET last_heartbeat_at = now(), kafka_heartbeat_at = \
+          CASE WHEN r.last_heartbeat_at <= r.kafka_heartbeat_at THEN excluded.kafka_heartbeat_at ELSE r.kafka_heartbeat_at END";
 
     /// ($1 group, $2 topic id).
     unregister_consumer: "DELETE FROM {consumer_registration} WHERE consumer_group = $1 AND topic_id = $2";
 
     /// ($1 groups).
     unregister: "DELETE FROM {consumer_registration} r WHERE r.consumer_group = ANY($1) \
-          AND r.last_heartbeat_at <= r.kafka_heartbeat_at \
+          AND r.last_heartbeat_at = r.kafka_heartbeat_at \
           AND NOT EXISTS (SELECT FROM {consumer_offset} o \
             WHERE o.consumer_group = r.consumer_group AND o.topic_id = r.topic_id)";
 }
