@@ -22,7 +22,7 @@ use sqlx::{Connection, PgConnection};
 use tokio::{
     runtime::Handle,
     task::{JoinHandle, spawn_blocking},
-    time::sleep,
+    time::{sleep, timeout},
 };
 
 use crate::{
@@ -72,6 +72,7 @@ async fn a_transfer_is_seen_whole_or_not_at_all() {
 
     disturb(&mut gateways, &postgres, &link).await;
     sleep(Duration::from_secs(2)).await;
+    timeout(PATIENCE, wait_for_transfers(&postgres.url(), 30)).await.expect("transfers resume after the faults");
     is_closing.store(true, Ordering::Relaxed);
     let mut told = Vec::new();
     for clerk in clerks {
@@ -107,6 +108,17 @@ async fn a_transfer_is_seen_whole_or_not_at_all() {
     let late = told[CLERKS - 1].len();
     assert!(late > 1, "{late} transfers exceeded their time-out");
     println!("{total} committed, {late} too late, {audits} audits");
+}
+
+/// Returns when this many further transfers, of two records each, have been committed.
+async fn wait_for_transfers(url: &str, transfers: i64) {
+    const COUNT: &str = "SELECT count(*) / 2 FROM queue.metadata_queue_message WHERE priority >= 0";
+    let mut connection = PgConnection::connect(url).await.unwrap();
+    let mut committed = async || sqlx::query_scalar::<_, i64>(COUNT).fetch_one(&mut connection).await.unwrap();
+    let target = committed().await + transfers;
+    while committed().await < target {
+        sleep(Duration::from_millis(100)).await;
+    }
 }
 
 fn start_gateways(postgres: &LocalPostgres, link: &Link) -> [GatewayProcess; 2] {

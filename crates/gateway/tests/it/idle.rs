@@ -88,8 +88,13 @@ async fn send_heartbeats(mut client: Client, members: Vec<(String, String)>) {
 }
 
 async fn heartbeat_all(client: &mut Client, members: &[(String, String)]) {
+    // Pipelined, because 200 round trips on a busy machine can take longer than a session timeout.
+    let mut pending = Vec::new();
     for (group_id, member_id) in members {
-        assert_eq!(client.call(4, heartbeat(group_id, 1, member_id)).await.error_code, 0);
+        pending.push(client.send(4, heartbeat(group_id, 1, member_id)).await);
+    }
+    for sent in pending {
+        assert_eq!(client.receive(sent).await.error_code, 0);
     }
 }
 
