@@ -9,7 +9,7 @@ pub(crate) async fn run(postgres: PostgresConfig) -> Result<(), Failure> {
     let report = store.schema.migrate().await.map_err(Failure::failed)?;
     let mut lines = vec![match report.applied.as_slice() {
         [] => format!("schema {} is up to date", postgres.schema),
-        applied => format!("schema {}: applied {}", postgres.schema, applied.join(", ")),
+        applied => format!("schema {}: applied {} migration scripts", postgres.schema, applied.len()),
     }];
     lines.extend(report.time_partitions.created.iter().map(|partition| format!("created time partition {partition}")));
     let advanced = store.recovery.advance_sequences().await.map_err(Failure::failed)?;

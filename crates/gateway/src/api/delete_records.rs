@@ -9,7 +9,7 @@
 //! counts, where Kafka takes the last. Unlike Kafka, deletion stops at the first record of an open transaction; the
 //! response has the resulting low watermark.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use kafka_protocol::messages::{
     DeleteRecordsRequest, DeleteRecordsResponse,
@@ -52,7 +52,9 @@ pub(super) async fn handle(
     let moved = store.delete_records(&starts).await?;
     if !moved.is_empty() {
         let (peer, principal) = (ctx.session.peer, ctx.session.principal());
-        info!(partitions = moved.len(), %peer, %principal, "records deleted");
+        let changed = topics.iter().flat_map(Resolved::topic).filter(|t| starts.keys().any(|key| key.topic_id == t.id));
+        let topics: BTreeSet<_> = changed.map(|topic| &topic.name).collect();
+        info!(?topics, partitions = moved.len(), %peer, %principal, "records deleted");
     }
     let results = request.topics.iter().zip(accepted).map(|(asked, accepted)| {
         let partitions = asked.partitions.iter().zip(accepted).map(|(partition, accepted)| {

@@ -79,7 +79,7 @@ async fn with_maintenance_off_everything_stays_until_somebody_else_does_it() {
     assert_eq!(offset(&mut client, -2).await, 1);
 }
 
-/// With the two calls that README names. pg_cron 1.4 has no shorter interval than a minute, so that is what it takes.
+/// With the two calls that docs/topics.md names. pg_cron 1.4 has no shorter interval than a minute, so that is what it takes.
 #[tokio::test(flavor = "multi_thread")]
 async fn with_maintenance_off_pg_cron_does_it() {
     let settings = [

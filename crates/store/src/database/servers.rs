@@ -25,7 +25,7 @@ const ANSWER: Duration = Duration::from_secs(10);
 /// Between two questions.
 pub(super) const PAUSE: Duration = Duration::from_millis(500);
 
-const NAME: &str = "SET application_name = 'pgqueue-gateway looking'";
+const NAME: &str = "SET application_name = 'pgqueue-gateway primary check'";
 
 /// The timeline, in hexadecimal digits; NULL: no writes.
 const TIMELINE: &str = "SELECT CASE WHEN NOT current_setting('transaction_read_only')::bool \

@@ -27,7 +27,7 @@ pub(super) fn kind(sqlstate: &str, routine: &str) -> fn(String) -> StoreError {
         ("42501", _) => StoreError::Denied,
         // undefined_column, undefined_object, undefined_function, undefined_table, wrong_object_type,
         // invalid_column_reference (a unique key that ON CONFLICT needs)
-        ("42703" | "42704" | "42883" | "42P01" | "42809" | "42P10", _) => StoreError::SchemaNotReady,
+        ("42703" | "42704" | "42883" | "42P01" | "42809" | "42P10", _) => missing_object,
         // object_not_in_prerequisite_state (a table in a publication without replica identity),
         // object_in_use
         ("55000" | "55006", _) => StoreError::Unavailable,
@@ -50,7 +50,7 @@ fn kind_of_class(class: &str) -> fn(String) -> StoreError {
         // database that is gone)
         "28" | "3D" => StoreError::Denied,
         // Invalid Schema Name
-        "3F" => StoreError::SchemaNotReady,
+        "3F" => missing_object,
         "XX" => StoreError::Internal,
         // SQL Statement Not Yet Complete, Feature Not Supported, Invalid Transaction Initiation, Invalid
         // Role Specification, Invalid Cursor State, Dependent Privilege Descriptors Still Exist, Invalid
@@ -68,6 +68,10 @@ fn kind_of_class(class: &str) -> fn(String) -> StoreError {
 pub(crate) const POOLER_LOSES_STATEMENTS: &str = "the connection pooler is in transaction mode and does not track \
      prepared statements; set pool_mode to session for this database, or use PgBouncer 1.21 or later with \
      max_prepared_statements above 0";
+
+fn missing_object(message: String) -> StoreError {
+    StoreError::SchemaNotReady(format!("{message}; verify --schema and --table-prefix, and run pgqueue-gateway check"))
+}
 
 fn behind_pooler(message: String) -> StoreError {
     StoreError::Unavailable(format!("{message}; {POOLER_LOSES_STATEMENTS}"))
