@@ -11,7 +11,7 @@ source "$here/../java/jars.sh"
 
 build() {
   fetch_jars "$here" "$work"
-  # Those that docs/moving-from-kafka.md names.
+  # Those that docs/migration.md names.
   "$here/../kafka-tools/run.sh" build
 }
 
