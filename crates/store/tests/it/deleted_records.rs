@@ -46,6 +46,21 @@ async fn what_a_client_deletes_during_a_round_goes_with_the_next() {
     assert_eq!(store.retention.delete_rows(100).await.unwrap(), 14, "all but the highest");
 }
 
+#[tokio::test]
+async fn lag_in_seconds_ignores_rows_below_the_log_start_offset() {
+    let database = TestDatabase::new().await;
+    let store = database.store();
+    let topic = topic(&database, "t", 1, &[], "topic_name = topic_name").await;
+    let key = PartitionKey::new(topic.id, 0);
+    enqueue(&mut database.connection().await, key, 1, &[5; 10]).await;
+    commit(store, "g", key, at(1)).await;
+    for (log_start, expected) in [(9, (1, true)), (10, (0, false))] {
+        store.delete_records(&BTreeMap::from([(key, Offset::new(log_start))])).await.unwrap();
+        let lag = store.groups.lag(None).await.unwrap().remove(0);
+        assert_eq!((lag.records(), lag.unread_for.is_some()), expected);
+    }
+}
+
 /// pgQueue's clients move an offset only over messages that follow each other.
 #[tokio::test]
 async fn workers_get_past_deleted_records() {

@@ -1,4 +1,4 @@
--- How far groups are behind. The age of what a group has not read is that of the first row after its offset.
+-- How far groups are behind. The age of what a group has not read is that of the first retained row after its offset.
 WITH asked AS MATERIALIZED (
     SELECT * FROM {consumer_offset} WHERE $1::text[] IS NULL OR consumer_group = ANY ($1)
 ), ends AS MATERIALIZED (
@@ -8,10 +8,10 @@ WITH asked AS MATERIALIZED (
     CROSS JOIN LATERAL {kafka_log_end}(p.topic_id, p.partition_id) e
 )
 SELECT o.consumer_group, t.topic_name, o.topic_id, o.partition_id, o.offset_value, ends.log_start_seq, ends.next_seq, ends.stable_seq,
-    CASE WHEN o.offset_value < ends.stable_seq - 1 THEN (
+    CASE WHEN greatest(o.offset_value, ends.log_start_seq - 1) < ends.stable_seq - 1 THEN (
         SELECT greatest(extract(epoch FROM clock_timestamp() - m.enqueued_at), 0)::float8 FROM {message} m
-        WHERE m.topic_id = o.topic_id AND m.partition_id = o.partition_id AND m.enqueue_seq > o.offset_value
-            AND {has_records}
+        WHERE m.topic_id = o.topic_id AND m.partition_id = o.partition_id
+            AND m.enqueue_seq > greatest(o.offset_value, ends.log_start_seq - 1) AND {has_records}
         ORDER BY m.enqueue_seq LIMIT 1) END AS unread_seconds,
     -- Record batches that are stored whole are not for pgQueue's workers.
     t.kafka_has_segments AND EXISTS (
