@@ -75,7 +75,7 @@ BEGIN
     -- {"key": "a", "value": "b"} would otherwise arrive as a header without a value.
     unknown := nullif(header - ARRAY['key', 'kb', 'v'], '{}');
     IF unknown IS NOT NULL AND NOT header ? 'v' THEN
-        RAISE EXCEPTION 'header % has an unknown member instead of "v"', number
+        RAISE EXCEPTION 'header % has the unknown member "%" instead of "v"', number, (SELECT min(k) FROM jsonb_object_keys(unknown) k)
             USING ERRCODE = 'invalid_parameter_value', HINT = hint;
     END IF;
     -- DataHub's Python client decodes "v": null as the Base64 text None.

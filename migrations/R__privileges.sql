@@ -1,4 +1,4 @@
--- Restricts the SECURITY DEFINER trigger functions (docs/security.md). A role that can execute one can attach it to its own
+-- Restricts the SECURITY DEFINER trigger functions (docs/postgres.md). A role that can execute one can attach it to its own
 -- table and pass it arbitrary rows. Firing an existing trigger needs no privilege. No table is locked against writers.
 
 -- step: the trigger function of V006 verifies its table

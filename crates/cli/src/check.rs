@@ -27,6 +27,7 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
     ];
     lines.extend(of_listeners(&server)?);
     lines.extend(server.sasl.oauth_bearer_warning().map(warning_line));
+    lines.extend(server.warnings().iter().map(warning_line));
     lines.extend(of_schema(&status));
     let warnings = store.schema.server_warnings().await;
     let warnings = warnings.unwrap_or_else(|error| vec![format!("cannot check the PostgreSQL settings: {error}")]);
@@ -57,7 +58,7 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
         lines.extend(skipping.iter().map(|(topic, group)| {
             format!(
                 "note        topic {topic} contains record batches that pgQueue workers of group {group} skip; \
-                 run `pgqueue-gateway convert {topic} --to rows`"
+                 run `pgqueue-gateway convert {topic} --to rows`, then reset the group's offsets to read them"
             )
         }));
         lines.push("usable".to_owned());
@@ -83,7 +84,7 @@ async fn check_sequences(store: &Store, status: &mut SchemaStatus) -> Result<(),
             status.missing.extend(lagging.iter().map(describe));
         }
         Err(StoreError::Denied(reason)) => status.notes.push(format!(
-            "sequences were not checked ({reason}); the gateway's role needs the grants in docs/postgres.md"
+            "sequences were not checked ({reason}); the gateway's role needs the grants in docs/postgres.md#roles"
         )),
         Err(error) => return Err(Failure::failed(error)),
     }

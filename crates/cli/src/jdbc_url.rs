@@ -86,8 +86,8 @@ fn parameters(query: &str) -> Result<BTreeMap<String, String>, String> {
     pairs
         .map(|pair| {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-            // The value can be a password, so the error must not include it.
-            let invalid = |reason| format!("URL parameter {name:?} {reason}");
+            // The error includes neither: after an unescaped `&`, even the name is part of a password.
+            let invalid = |reason| format!("a URL parameter {reason}");
             Ok((decode(name).map_err(invalid)?, decode(value).map_err(invalid)?))
         })
         .collect()
@@ -187,9 +187,9 @@ mod tests {
 
     #[test]
     fn decoding_errors_do_not_reveal_the_password() {
-        for password in ["secret%zz", "secret%ff"] {
+        for password in ["secret%zz", "secret%ff", "a&secret%zz", "a&secret=%zz"] {
             let error = translate(&format!("jdbc:postgresql://db/hub?password={password}")).unwrap_err();
-            assert!(error.contains("\"password\"") && !error.contains("secret"), "{error}");
+            assert!(error.contains("percent") && !error.contains("secret"), "{error}");
         }
     }
 

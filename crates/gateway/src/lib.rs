@@ -162,6 +162,9 @@ impl Gateway {
             }
             shared.shutdown.spawn(listener::run(socket, listener.clone(), shared.clone()));
         }
+        for warning in shared.config.warnings() {
+            warn!("{warning}");
+        }
         info!(advertised = shared.advertised_listeners(), http = %http_addr, "serving");
         Ok(Handle { shared, kafka_addrs, http_addr, writers })
     }

@@ -206,10 +206,10 @@ fn dev_starts_a_postgres_of_its_own() {
 }
 
 /// Removed when dropped.
-struct Directory(PathBuf);
+pub struct Directory(pub PathBuf);
 
 impl Directory {
-    fn new(purpose: &str) -> Self {
+    pub fn new(purpose: &str) -> Self {
         Self(std::env::temp_dir().join(format!("pgqueue-gateway-{purpose}-{}", std::process::id())))
     }
 }

@@ -1,59 +1,14 @@
 //! The log lines of schema migrations at startup.
 
-use std::{
-    io::{BufRead, BufReader},
-    process::Child,
-    sync::mpsc,
-    time::{Duration, Instant},
-};
-
 use serde_json::Value;
 use testkit::TestDatabase;
 
-use crate::commands::{assert_fails, gateway};
+use crate::{
+    commands::{assert_fails, gateway},
+    logged_server::Server,
+};
 
 const SUMMARY: &str = "applied schema migrations";
-
-/// A `serve` process and its JSON log. The process is killed on drop.
-struct Server {
-    child: Child,
-    log: mpsc::Receiver<String>,
-}
-
-impl Server {
-    fn start(database: &TestDatabase, filter: &str) -> Server {
-        let mut child = gateway(&["serve", "--database-url", database.url(), "--log-format", "json", "--log", filter])
-            .args(["--listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"])
-            .spawn()
-            .unwrap();
-        let stderr = BufReader::new(child.stderr.take().unwrap());
-        let (sender, log) = mpsc::channel();
-        std::thread::spawn(move || stderr.lines().map_while(Result::ok).try_for_each(|line| sender.send(line)));
-        Server { child, log }
-    }
-
-    /// Returns the next log lines, up to and including the first whose message starts with `message`.
-    fn read_until(&self, message: &str) -> Vec<Value> {
-        let deadline = Instant::now() + Duration::from_secs(60);
-        let mut lines = Vec::new();
-        while let Ok(line) = self.log.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
-            let line: Value = serde_json::from_str(&line).expect(&line);
-            let found = line["message"].as_str().is_some_and(|text| text.starts_with(message));
-            lines.push(line);
-            if found {
-                return lines;
-            }
-        }
-        panic!("{message:?} was not logged: {lines:#?}");
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
 
 /// The info lines that come from the schema module or name a script.
 fn migration_lines(log: &[Value]) -> Vec<&Value> {
@@ -74,8 +29,8 @@ async fn database_with_pending_script() -> TestDatabase {
 #[tokio::test(flavor = "multi_thread")]
 async fn first_start_logs_one_summary_and_second_start_logs_none() {
     let database = TestDatabase::empty().await;
-    let first = Server::start(&database, "info,store::schema=debug").read_until("serving");
-    let second = Server::start(&database, "info").read_until("serving");
+    let first = Server::start(&database, "info,store::schema=debug", &[]).read_until("serving");
+    let second = Server::start(&database, "info", &[]).read_until("serving");
     assert!(migration_lines(&second).is_empty(), "{second:#?}");
 
     let query = "SELECT count(*), max(substring(script FROM '^V([0-9]+)')::int) \
@@ -99,9 +54,9 @@ async fn blocked_migration_logs_why_it_waits() {
     let lock = "BEGIN; LOCK queue.metadata_queue_kafka_transaction_offset IN ACCESS SHARE MODE";
     sqlx::raw_sql(lock).execute(&mut blocker).await.unwrap();
 
-    let server = Server::start(&database, "info");
+    let server = Server::start(&database, "info", &[]);
     server.read_until("a schema change is waiting for a lock");
-    Server::start(&database, "info").read_until("waiting for another gateway to finish migrating");
+    Server::start(&database, "info", &[]).read_until("waiting for another gateway to finish migrating");
     let progress = server.read_until("a migration is still running").pop().unwrap();
     assert_eq!(progress["script"], "V020__waiting_offsets.sql");
     assert!(progress["step"].as_str().unwrap().contains("kafka_transaction_offset"), "{progress}");
@@ -115,7 +70,7 @@ async fn index_build_on_existing_partitions_is_logged() {
     let database = TestDatabase::new().await;
     let drop_index = "DROP INDEX queue.idx_metadata_queue_message_kafka_producer";
     sqlx::raw_sql(drop_index).execute(&mut database.connection().await).await.unwrap();
-    let line = Server::start(&database, "info").read_until("building an index").pop().unwrap();
+    let line = Server::start(&database, "info", &[]).read_until("building an index").pop().unwrap();
     assert!(line["table"].as_str().unwrap().contains("metadata_queue_message_p"), "{line}");
 }
 

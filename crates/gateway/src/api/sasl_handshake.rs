@@ -31,7 +31,7 @@ pub(super) async fn handle(
             ErrorCode::None
         }
         None => {
-            ctx.session.login.refuse();
+            ctx.shared.authenticator.reject_mechanism(&ctx.session, &request.mechanism);
             ErrorCode::UnsupportedSaslMechanism
         }
     };

@@ -92,6 +92,20 @@ impl Authenticator {
         self.step(session, mechanism, None, token).await.map(drop)
     }
 
+    /// Rejects a client whose handshake names a mechanism that is unknown or not enabled.
+    pub(crate) fn reject_mechanism(&self, session: &Session, requested: &str) {
+        session.login.refuse();
+        if self.log_limit.allows(session.peer.ip()) {
+            // SASL mechanism names have at most 20 characters (RFC 4422).
+            let mechanism: String = requested.chars().take(20).collect();
+            warn!(
+                target: "audit", peer = %session.peer, listener = session.listener.name, mechanism,
+                "authentication failed: the SASL mechanism is not enabled; change the client's sasl.mechanism or \
+                 --sasl-enabled-mechanisms"
+            );
+        }
+    }
+
     /// Who is refused has to wait for it, and stands in the audit log.
     async fn step(
         &self,

@@ -119,6 +119,24 @@ impl ServerConfig {
         protocol.has_sasl() || protocol.has_tls() && self.tls.ssl_client_auth == ClientAuth::Required
     }
 
+    /// Warnings for startup and `check` about valid options that are probably mistakes.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        let uses_tls = self.http_security_protocol.has_tls()
+            || self.listeners().iter().flatten().any(|listener| listener.protocol.has_tls());
+        if !uses_tls && !self.tls.ssl_keystore_location.is_empty() {
+            let warning = "no listener uses --ssl-keystore-location, so connections are not encrypted; add an SSL:// \
+                           or SASL_SSL:// listener to --listen";
+            warnings.push(warning.to_owned());
+        }
+        // A comma alone is valid in a distinguished name.
+        for principal in self.authorizer.super_users.iter().filter(|user| user.replace(' ', "").contains(",User:")) {
+            warnings.push(format!("--super-users {principal} is one principal; separate principals with semicolons"));
+        }
+        warnings
+    }
+
     pub(super) fn check(&self) -> Result<(), Contradiction> {
         let listeners = self.listeners()?;
         let secured = listeners.iter().find(|listener| listener.protocol.has_tls());

@@ -15,7 +15,7 @@ use std::{
 };
 
 use rustls::{
-    RootCertStore, ServerConfig, SupportedProtocolVersion,
+    AlertDescription, RootCertStore, ServerConfig, SupportedProtocolVersion,
     crypto::{CryptoProvider, ring},
     pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer, pem::PemObject},
     server::WebPkiClientVerifier,
@@ -148,6 +148,12 @@ fn told(error: &io::Error) -> String {
                  client's security.protocol or URL scheme)"
             )
         }
+        Some(rustls::Error::AlertReceived(
+            AlertDescription::UnknownCA | AlertDescription::BadCertificate | AlertDescription::CertificateUnknown,
+        )) => format!(
+            "TLS handshake failed: {error} (the client rejected the gateway's certificate; check the client's \
+             truststore or ssl.ca.location, and that the certificate covers the advertised host name)"
+        ),
         _ => format!("TLS handshake failed: {error}"),
     }
 }
@@ -173,13 +179,15 @@ impl Files {
 
 impl Present {
     fn new(config: &TlsConfig, files: Files) -> Result<Self, TlsError> {
-        let lacks = |what: &dyn std::fmt::Display| TlsError::KeyStore(what.to_string());
+        let paths: Vec<_> = config.ssl_keystore_location.iter().map(|path| path.to_string_lossy()).collect();
+        let lacks = |what: &dyn std::fmt::Display| TlsError::KeyStore(format!("{}: {what}", paths.join(",")));
         let certificates = certificates(&files.key_store).map_err(|error| lacks(&error))?;
         if certificates.is_empty() {
             return Err(lacks(&"no certificate found in PEM format (JKS and PKCS #12 are not supported)"));
         }
-        let key = PrivateKeyDer::from_pem_slice(&files.key_store)
-            .map_err(|error| lacks(&format_args!("no unencrypted private key found in PEM format: {error}")))?;
+        let key = PrivateKeyDer::from_pem_slice(&files.key_store).map_err(|error| {
+            lacks(&format_args!("no unencrypted private key found in PEM format ({error}); pass CERT_FILE,KEY_FILE"))
+        })?;
         let provider = Arc::new(ring::default_provider());
         let versions: Vec<&SupportedProtocolVersion> = config.ssl_enabled_protocols.iter().map(version).collect();
         let builder = || {
@@ -187,7 +195,13 @@ impl Present {
             builder.with_protocol_versions(&versions).map_err(|error| lacks(&error))
         };
         let plain = builder()?.with_no_client_auth().with_single_cert(certificates.clone(), key.clone_key());
-        let plain = TlsAcceptor::from(Arc::new(plain.map_err(|error| lacks(&error))?));
+        let plain = plain.map_err(|error| match error {
+            rustls::Error::InconsistentKeys(_) => {
+                lacks(&"the private key does not match the first certificate; check the key file and the chain order")
+            }
+            error => lacks(&error),
+        })?;
+        let plain = TlsAcceptor::from(Arc::new(plain));
         let by_certificate = match config.ssl_client_auth {
             ClientAuth::None => plain.clone(),
             ClientAuth::Requested | ClientAuth::Required => {

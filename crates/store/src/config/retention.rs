@@ -4,7 +4,7 @@ use clap::Args;
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Retention")]
 pub struct RetentionConfig {
-    /// Minimum age of a record before aggressive retention deletes it, in seconds
+    /// Minimum age of a record before aggressive retention or compaction removes it, in seconds
     ///
     /// Duplicate detection for retried batches relies on the stored records, so this should be at least as long as the
     /// producers' `delivery.timeout.ms`.

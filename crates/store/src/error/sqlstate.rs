@@ -24,7 +24,7 @@ pub(super) fn kind(sqlstate: &str, routine: &str) -> fn(String) -> StoreError {
         ("40003", _) => StoreError::Unavailable, // statement_completion_unknown
         // insufficient_privilege is also what a row is that a policy keeps out
         ("42501", "ExecWithCheckOptions") => StoreError::Refused,
-        ("42501", _) => StoreError::Denied,
+        ("42501", _) => missing_privilege,
         // undefined_column, undefined_object, undefined_function, undefined_table, wrong_object_type,
         // invalid_column_reference (a unique key that ON CONFLICT needs)
         ("42703" | "42704" | "42883" | "42P01" | "42809" | "42P10", _) => missing_object,
@@ -46,9 +46,10 @@ fn kind_of_class(class: &str) -> fn(String) -> StoreError {
         "08" | "25" | "53" | "57" | "58" | "F0" | "HV" => StoreError::Unavailable,
         // Transaction Rollback, Snapshot Failure
         "40" | "72" => StoreError::Contended,
-        // Invalid Authorization Specification (a password that was changed), Invalid Catalog Name (a
-        // database that is gone)
-        "28" | "3D" => StoreError::Denied,
+        // Invalid Authorization Specification (a password that was changed)
+        "28" => StoreError::Denied,
+        // Invalid Catalog Name
+        "3D" => missing_database,
         // Invalid Schema Name
         "3F" => missing_object,
         "XX" => StoreError::Internal,
@@ -68,6 +69,14 @@ fn kind_of_class(class: &str) -> fn(String) -> StoreError {
 pub(crate) const POOLER_LOSES_STATEMENTS: &str = "the connection pooler is in transaction mode and does not track \
      prepared statements; set pool_mode to session for this database, or use PgBouncer 1.21 or later with \
      max_prepared_statements above 0";
+
+fn missing_privilege(message: String) -> StoreError {
+    StoreError::Denied(format!("{message}; docs/postgres.md#roles lists the required grants"))
+}
+
+fn missing_database(message: String) -> StoreError {
+    StoreError::Denied(format!("{message}; create the database or correct its name in the database URL"))
+}
 
 fn missing_object(message: String) -> StoreError {
     StoreError::SchemaNotReady(format!("{message}; verify --schema and --table-prefix, and run pgqueue-gateway check"))

@@ -93,7 +93,10 @@ async fn names_that_differ_only_in_dots_and_underscores_collide() {
     for name in ["a_b.c", "a.b.c", "a_b_c"] {
         let error = catalog.check_collision(name).await.unwrap_err();
         assert!(matches!(error, StoreError::Collides(_)), "{name}: {error}");
-        assert_eq!(error.to_string(), format!("topic {name} collides with existing topic a.b_c"));
+        assert_eq!(
+            error.to_string(),
+            format!("topic {name} collides with existing topic a.b_c: the names differ only in '.' and '_'")
+        );
     }
     for name in ["a.b_c", "a-b_c", "a.b"] {
         catalog.check_collision(name).await.unwrap();

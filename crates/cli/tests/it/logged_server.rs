@@ -1,0 +1,56 @@
+//! A gateway process for tests of log lines.
+
+use std::{
+    io::{BufRead, BufReader},
+    process::Child,
+    sync::mpsc,
+    time::{Duration, Instant},
+};
+
+use serde_json::Value;
+use testkit::TestDatabase;
+
+use crate::commands::gateway;
+
+/// A `serve` process and its JSON log. The process is killed on drop.
+pub struct Server {
+    child: Child,
+    log: mpsc::Receiver<String>,
+}
+
+impl Server {
+    pub fn start(database: &TestDatabase, filter: &str, options: &[&str]) -> Server {
+        let mut child = gateway(&["serve", "--database-url", database.url(), "--log-format", "json", "--log", filter])
+            .env("PGQUEUE_GATEWAY_LISTEN", "127.0.0.1:0")
+            .args(["--http-listen", "127.0.0.1:0"])
+            .args(options)
+            .spawn()
+            .unwrap();
+        let stderr = BufReader::new(child.stderr.take().unwrap());
+        let (sender, log) = mpsc::channel();
+        std::thread::spawn(move || stderr.lines().map_while(Result::ok).try_for_each(|line| sender.send(line)));
+        Server { child, log }
+    }
+
+    /// Returns the next log lines, up to and including the first whose message starts with `message`.
+    pub fn read_until(&self, message: &str) -> Vec<Value> {
+        let deadline = Instant::now() + Duration::from_secs(60);
+        let mut lines = Vec::new();
+        while let Ok(line) = self.log.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
+            let line: Value = serde_json::from_str(&line).expect(&line);
+            let found = line["message"].as_str().is_some_and(|text| text.starts_with(message));
+            lines.push(line);
+            if found {
+                return lines;
+            }
+        }
+        panic!("{message:?} was not logged: {lines:#?}");
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
