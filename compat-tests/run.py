@@ -57,7 +57,7 @@ KINDS = {
     "tools": "command-line tools of a broker",
     "suite": "the tests that a client brings for itself",
     "applications": "programs that are built on clients",
-    "docs": "what the README tells its readers to do",
+    "docs": "the commands in the README and the manual",
     "library": "code that several clients share",
     "interop": "another program on the same tables",
     "monitoring": "what Prometheus and Grafana make of the metrics",

@@ -5,7 +5,8 @@ import textwrap
 from typing import NamedTuple
 
 BLOCK = re.compile(
-    r"(?P<skip>^ *<!-- not run: \S[^\n]* -->\n)?^ *```(?P<language>\w*)\n(?P<code>.*?)^ *```$"
+    r"(?P<skip>^ *<!-- not run: \S[^\n]* -->\n)?(?P<stopped>^<!-- gateway stopped -->\n)?"
+    r"^ *```(?P<language>\w*)\n(?P<code>.*?)^ *```$"
     r"(?:\n\n *```text\n(?P<expected>.*?)^ *```$)?",
     re.DOTALL | re.MULTILINE,
 )
@@ -16,6 +17,7 @@ class Block(NamedTuple):
     language: str
     code: str
     expected: str
+    stops_gateway: bool = False
 
     @property
     def starts_gateway(self):
@@ -24,7 +26,8 @@ class Block(NamedTuple):
 
 def parse(text, languages=("sh", "sql")):
     return [
-        Block(text.count("\n", 0, match.start()) + 1, match["language"], textwrap.dedent(match["code"]), match["expected"] or "")
+        Block(text.count("\n", 0, match.start()) + 1, match["language"], textwrap.dedent(match["code"]), match["expected"] or "",
+              bool(match["stopped"]))
         for match in BLOCK.finditer(text)
         if match["language"] in languages and not match["skip"]
     ]

@@ -11,16 +11,18 @@ from pathlib import Path
 import blocks
 import consumers
 from runner.client import Failed
-from sandbox import open_sandbox
+from sandbox import sandbox_factory
 
 ROOT = Path(__file__).resolve().parents[2]
 
 
-def run_page(binary, page, commands):
-    with open_sandbox(binary, page.stem) as sandbox:
+def run_page(open_sandbox, page, commands):
+    with open_sandbox(page.stem) as sandbox:
         if not any(block.starts_gateway for block in commands):
             sandbox.start_gateway()
         for block in commands:
+            if block.stops_gateway:
+                sandbox.stop_gateway()
             run = sandbox.start_gateway if block.starts_gateway else sandbox.sql if block.language == "sql" else sandbox.shell
             try:
                 output = run(block.code)
@@ -40,14 +42,13 @@ def make_dev_installs_the_quick_start_tools():
         raise Failed(f"kcat or psql would not be installed: {done.stderr}")
 
 
-def main(binary, *names):
-    binary = Path(binary).resolve()
+def main(open_sandbox, names):
     checks = {"make dev": make_dev_installs_the_quick_start_tools}
     for page in (ROOT / "README.md", *sorted(ROOT.glob("docs/*.md"))):
         if commands := blocks.parse(page.read_text("utf-8")):
-            checks[f"{page.relative_to(ROOT)}, {len(commands)} blocks"] = partial(run_page, binary, page, commands)
+            checks[f"{page.relative_to(ROOT)}, {len(commands)} blocks"] = partial(run_page, open_sandbox, page, commands)
     for language in consumers.BUILDERS:
-        checks[f"{language} consumer"] = partial(consumers.check, binary, language)
+        checks[f"{language} consumer"] = partial(consumers.check, open_sandbox, language)
     selected = [check for check in checks if not names or any(name in check for name in names)]
     failures = 0
     for check in selected:
@@ -63,4 +64,5 @@ def main(binary, *names):
 
 
 if __name__ == "__main__":
-    sys.exit(main(*sys.argv[1:]))
+    with sandbox_factory(Path(sys.argv[1]).resolve()) as factory:
+        sys.exit(main(factory, sys.argv[2:]))

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import blocks
 from runner.client import Failed
-from sandbox import TIMEOUT, WORK, open_sandbox
+from sandbox import TIMEOUT, WORK
 
 ROOT = Path(__file__).resolve().parents[2]
 JAVA = """\
@@ -46,9 +46,9 @@ def build_go(sandbox, code):
 BUILDERS = {"python": build_python, "java": build_java, "go": build_go}
 
 
-def check(binary, language):
+def check(open_sandbox, language):
     [example] = blocks.parse((ROOT / "docs/clients.md").read_text("utf-8"), [language])
-    with open_sandbox(binary, language) as sandbox:
+    with open_sandbox(language) as sandbox:
         sandbox.start_gateway()
         sandbox.shell("for p in 0 1; do printf 'tea\\ncake\\n' | kcat -P -b 127.0.0.1:9092 -t orders -p $p; done")
         expected = ["0 0 tea\n", "0 1 cake\n", "1 0 tea\n", "1 1 cake\n"]

@@ -7,6 +7,7 @@ import shutil
 import signal
 import subprocess
 import time
+from functools import partial
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -26,21 +27,30 @@ KAFKA_TOOLS = {
     "kafka-transactions": "org.apache.kafka.tools.TransactionsCommand",
 }
 JAVA = "java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=error"
+RESET_SERVER = r"""
+SELECT format('DROP DATABASE %I (FORCE)', datname) FROM pg_database WHERE NOT datistemplate AND datname <> current_database() \gexec
+SELECT format('DROP ROLE %I', rolname) FROM pg_roles WHERE NOT rolsuper AND rolname !~ '^pg_' \gexec
+CREATE DATABASE app;
+"""
 
 
 @contextlib.contextmanager
-def open_sandbox(binary, name):
-    folder = WORK / "docs" / name
-    shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir(parents=True)
-    # `dev` only provides the PostgreSQL server. The page gets an empty database on it.
-    with dev_gateway(binary, folder / "dev.log") as (_, url):
-        subprocess.run(["psql", "-Xq", url, "-c", "CREATE DATABASE app"], check=True)
-        sandbox = Sandbox(binary, folder, urlsplit(url)._replace(path="/app"))
-        try:
-            yield sandbox
-        finally:
-            sandbox.stop_gateway()
+def sandbox_factory(binary):
+    """Yields a function that opens a named sandbox. `dev` only provides the PostgreSQL server, which sandboxes use in turn."""
+    shutil.rmtree(WORK / "docs", ignore_errors=True)
+    (WORK / "docs").mkdir(parents=True)
+    with dev_gateway(binary, WORK / "docs/dev.log") as (_, url):
+        yield partial(open_sandbox, binary, url)
+
+
+@contextlib.contextmanager
+def open_sandbox(binary, server_url, name):
+    subprocess.run(["psql", "-Xq", "-v", "ON_ERROR_STOP=1", server_url], input=RESET_SERVER, text=True, check=True)
+    sandbox = Sandbox(binary, WORK / "docs" / name, urlsplit(server_url)._replace(path="/app"))
+    try:
+        yield sandbox
+    finally:
+        sandbox.stop_gateway()
 
 
 class Sandbox:
@@ -56,6 +66,8 @@ class Sandbox:
             "PGQUEUE_GATEWAY_DATABASE_URL": url.geturl(),
             "PGQUEUE_GATEWAY_LISTEN": self.localize("127.0.0.1:9092"),
             "PGQUEUE_GATEWAY_HTTP_LISTEN": self.localize("127.0.0.1:9644"),
+            # A background retention run would race with the examples of `maintain`.
+            "PGQUEUE_GATEWAY_LOG_RETENTION_CHECK_INTERVAL_MS": "3600000",
         }
         (folder / ".dev/data").mkdir(parents=True)
         (folder / ".dev/data/url").write_text(url.geturl())
