@@ -80,7 +80,7 @@ fn run_command(command: Command) -> Result<(), Failure> {
         Command::ApiTable => output::print_text(&gateway::api::markdown_table()),
         Command::ConfigTable => output::print_text(&gateway::config_table()),
         Command::OptionTable => output::print_text(&reference::option_table()),
-        Command::CommandTable => output::print_text(&reference::command_table()),
+        Command::SubcommandTable => output::print_text(&reference::command_table()),
         Command::MetricTable => output::print_text(&gateway::metric_table()),
     }
 }

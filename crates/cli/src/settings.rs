@@ -98,8 +98,8 @@ pub(crate) enum Command {
     #[command(hide = true)]
     OptionTable,
     /// Print the subcommands as Markdown
-    #[command(hide = true)]
-    CommandTable,
+    #[command(name = "command-table", hide = true)]
+    SubcommandTable,
     /// Print the Prometheus metrics as Markdown
     #[command(hide = true)]
     MetricTable,
@@ -205,7 +205,7 @@ fn check(cli: &Cli) -> Result<(), Failure> {
         | Command::ApiTable
         | Command::ConfigTable
         | Command::OptionTable
-        | Command::CommandTable
+        | Command::SubcommandTable
         | Command::MetricTable => Ok(()),
     }
 }

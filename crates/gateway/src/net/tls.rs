@@ -90,7 +90,7 @@ impl Tls {
         match read {
             Ok(true) => info!("TLS certificates reloaded"),
             Err(error) if !was_troubled => {
-                warn!(%error, "cannot reload the TLS certificates; the previous certificates remain in use")
+                warn!(%error, "cannot reload the TLS certificates; the previous certificates remain in use");
             }
             Ok(false) | Err(_) => {}
         }
