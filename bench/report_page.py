@@ -29,12 +29,6 @@ INTRODUCTION = [
     they name the same [machine](#machines) and revision.""",
 ]
 
-#: Known flaws of stored results, by load and revision. A note leaves the page when its load is measured again.
-CAVEATS = {
-    ("transactions", "cc60c2ae1b74"): "The rates without transactions are too low, because they include about 0.5 s of producer start-up.",
-    ("end-to-end", "5f03cdd88727"): "Kafka's JVM had little warm-up in this run, so its latencies, including the median, may be too high.",
-}
-
 
 def page(results: Results) -> str:
     runs = {load: results[load] for load in SECTIONS if load in results}
@@ -43,7 +37,7 @@ def page(results: Results) -> str:
     for load, run in runs.items():
         title, content = SECTIONS[load]
         method, *figures = content(run, QUICK if run.get("sizes") == "quick" else Sizes())
-        blocks += [f"## {title}", method, *figures, CAVEATS.get((load, run["revision"]), ""), provenance(load, run, labels[machine(run)])]
+        blocks += [f"## {title}", method, *figures, provenance(load, run, labels[machine(run)])]
     blocks += ["## Machines", table(["Machine", "Hardware", "Linux", "PostgreSQL"],
                                     [[label, *key[:3]] for key, label in labels.items()], align="---")]
     for settings in dict.fromkeys(key[3] for key in labels):
