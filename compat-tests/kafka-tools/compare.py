@@ -27,6 +27,8 @@ PROPERTIES = ("-Duser.timezone=UTC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=o
 
 #: What two right servers need not agree in, what stands in its place, and why.
 NORMAL = (
+    (r"(TimeoutException: .*\n)Caused by: \S+DisconnectException: Cancelled listOffsets.*\n", r"\1",
+     "whether a retry was in flight when the tool's deadline passed"),
     (r"(org\.apache\.kafka\.\S+Exception): .*", r"\1", "the gateway explains an error in words of its own"),
     (r"(Configs: \S*?)min\.insync\.replicas=1,?", r"\1", "Kafka makes it a cluster-wide dynamic default with KIP-966"),
     (r"(Configs: \S*?),?retention\.ms=-1", r"\1", "set by apache-kafka/server.sh"),

@@ -266,7 +266,8 @@ async fn sizes(client: &mut Client, request: DescribeLogDirsRequest) -> BTreeMap
 async fn every_partition_is_in_one_log_directory_with_its_size() {
     let first = TestGateway::start().await;
     let mut one = first.client().await;
-    create(&mut one, "t", 8).await;
+    // Leaders depend on the random topic ID, and each gateway must lead at least one partition.
+    create(&mut one, "t", 32).await;
     create(&mut one, "other", 1).await;
     let mut builder = BatchBuilder::new(0, -1, TimestampType::CreateTime);
     for delta in 0..1_000 {
@@ -281,24 +282,24 @@ async fn every_partition_is_in_one_log_directory_with_its_size() {
     let (mut found, of_second) = (sizes(&mut one, all.clone()).await, sizes(&mut two, all).await);
     assert!(found.keys().all(|partition| !of_second.contains_key(partition)), "told twice");
     found.extend(of_second);
-    assert_eq!(found.len(), 9);
+    assert_eq!(found.len(), 33);
     let size = found.remove(&("t".to_owned(), 0)).unwrap();
     assert!(found.values().all(|size| *size == 0), "{found:?}");
     let table = "SELECT sum(pg_relation_size(relid))::bigint FROM pg_partition_tree('queue.metadata_queue_message')";
     let table: i64 = sqlx::query_scalar(table).fetch_one(&mut first.database().connection().await).await.unwrap();
     assert!((table * 8 / 10..=table).contains(&size), "{size} of {table} bytes");
 
-    let asked = DescribableLogDirTopic::default().with_topic(topic_name("t")).with_partitions((0..9).collect());
+    let asked = DescribableLogDirTopic::default().with_topic(topic_name("t")).with_partitions((0..33).collect());
     let missing = DescribableLogDirTopic::default().with_topic(topic_name("missing")).with_partitions(vec![0]);
     let some = DescribeLogDirsRequest::default().with_topics(Some(vec![asked, missing]));
     let found = [sizes(&mut one, some.clone()).await, sizes(&mut two, some).await];
-    assert_eq!(found.iter().map(BTreeMap::len).sum::<usize>(), 8);
+    assert_eq!(found.iter().map(BTreeMap::len).sum::<usize>(), 32);
 
     // Where it is it can be sent, at the gateway that leads it.
     let own = "queue.metadata_queue_message";
     let (here, there) = (found[0].keys().next().unwrap().1, found[1].keys().next().unwrap().1);
     for (path, topic, partition, code) in
-        [(own, "t", here, 0), (own, "t", there, 9), (own, "t", 8, 3), (own, "missing", 0, 3), ("queue", "t", here, 57)]
+        [(own, "t", here, 0), (own, "t", there, 9), (own, "t", 32, 3), (own, "missing", 0, 3), ("queue", "t", here, 57)]
     {
         let answer = one.call(2, alter_replica_log_dirs(path, topic, partition)).await;
         assert_eq!(answer.results[0].partitions[0].error_code, code, "{path} {topic} {partition}");
