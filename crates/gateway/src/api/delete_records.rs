@@ -52,7 +52,8 @@ pub(super) async fn handle(
     let moved = store.delete_records(&starts).await?;
     if !moved.is_empty() {
         let (peer, principal) = (ctx.session.peer, ctx.session.principal());
-        let changed = topics.iter().flat_map(Resolved::topic).filter(|t| starts.keys().any(|key| key.topic_id == t.id));
+        let ids: BTreeSet<_> = starts.keys().map(|key| key.topic_id).collect();
+        let changed = topics.iter().flat_map(Resolved::topic).filter(|topic| ids.contains(&topic.id));
         let topics: BTreeSet<_> = changed.map(|topic| &topic.name).collect();
         info!(?topics, partitions = moved.len(), %peer, %principal, "records deleted");
     }
