@@ -147,14 +147,19 @@ async fn retention_counts_records_and_takes_whole_batches() {
     }
 }
 
+async fn create_batches_log(database: &TestDatabase, sql: &mut PgConnection) -> Log {
+    let mut log = Log::create(database, 1).await;
+    log.format = StorageFormat::Batches;
+    let as_batches = "UPDATE queue.metadata_queue_topic SET kafka_config = '{\"pgqueue.storage.format\": \"batches\"}'";
+    run(sql, as_batches).await;
+    log
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn workers_get_past_batches() {
     let database = TestDatabase::new().await;
     let mut sql = database.connection().await;
-    let mut log = Log::create(&database, 1).await;
-    log.format = StorageFormat::Batches;
-    let as_batches = "UPDATE queue.metadata_queue_topic SET kafka_config = '{\"pgqueue.storage.format\": \"batches\"}'";
-    run(&mut sql, as_batches).await;
+    let log = create_batches_log(&database, &mut sql).await;
     let mut worker = Worker::new(&database, "workers").await;
     worker.register(log.topic_id).await;
     log.append(0, plain(&["a"; 10])).await.unwrap();
@@ -176,10 +181,7 @@ async fn workers_get_past_batches() {
 async fn a_manual_registration_does_not_skip_unread_batches() {
     let database = TestDatabase::new().await;
     let mut sql = database.connection().await;
-    let mut log = Log::create(&database, 1).await;
-    log.format = StorageFormat::Batches;
-    let as_batches = "UPDATE queue.metadata_queue_topic SET kafka_config = '{\"pgqueue.storage.format\": \"batches\"}'";
-    run(&mut sql, as_batches).await;
+    let log = create_batches_log(&database, &mut sql).await;
     log.append(0, plain(&["a"; 10])).await.unwrap();
     run(&mut sql, "SELECT queue.metadata_queue_kafka_note_ends(pg_catalog.now(), NULL)").await;
     let registration = Registration { group: "g".to_owned(), topic_id: log.topic_id };
