@@ -19,7 +19,7 @@ comma := ,
 
 dev: ## a private Postgres and the gateway on 127.0.0.1:9092
 	@scripts/setup.sh dev
-	cargo build --release -p cli
+	cargo build --release -p pgqueue-gateway
 	@exec target/release/pgqueue-gateway dev
 
 test: setup-test ## what Rust, C, Python and PostgreSQL can run; continues after a failure and prints each target's time
@@ -88,7 +88,7 @@ generate: setup-compat ## what is generated and committed: the table of request 
 soak: soak-loops soak-load ## what takes hours
 
 soak-loops: setup-compat $(GATEWAY) ## ends of processes, the whole matrix and random bytes, again and again
-	CHAOS_ROUNDS=500 cargo test -p cli --test it -- chaos cut_off rolling_restart --include-ignored --nocapture --test-threads=1
+	CHAOS_ROUNDS=500 cargo test -p pgqueue-gateway --test it -- chaos cut_off rolling_restart --include-ignored --nocapture --test-threads=1
 	HISTORY_SEED=$$(date +%s) HISTORY_ROUNDS=200 compat-tests/recovery/run.sh test $(GATEWAY) test_history
 	CHAOS_ROUNDS=200 compat-tests/streams/run.sh killed $(GATEWAY)
 	CHAOS_ROUNDS=200 compat-tests/kafka-tools/run.sh copied $(GATEWAY)
@@ -100,12 +100,12 @@ soak-loops: setup-compat $(GATEWAY) ## ends of processes, the whole matrix and r
 
 soak-load: ## everything on for two hours under retention; writes docs/bench
 	@scripts/setup.sh bench
-	cargo build --release -p cli
+	cargo build --release -p pgqueue-gateway
 	bench/soak.py --out docs/bench
 
 bench: ## each load against the gateway, Postgres alone and Apache Kafka; writes docs/bench
 	@scripts/setup.sh bench
-	cargo build --release -p cli
+	cargo build --release -p pgqueue-gateway
 	bench/run.py $(BENCH)
 
 bench-smoke: setup-test $(GATEWAY) ## a few ratios of it within a minute and a half, and two minutes of soak-load, in a debug build
@@ -116,7 +116,7 @@ bench-smoke: setup-test $(GATEWAY) ## a few ratios of it within a minute and a h
 # release build is not made anew.
 profile: ## flame graphs of the gateway while producing and consuming, and Postgres' share
 	@scripts/setup.sh profile
-	RUSTFLAGS="-C force-frame-pointers=yes" cargo build --profile profiling -p cli --target-dir target/frame-pointers
+	RUSTFLAGS="-C force-frame-pointers=yes" cargo build --profile profiling -p pgqueue-gateway --target-dir target/frame-pointers
 	bench/flame.py --gateway target/frame-pointers/profiling/pgqueue-gateway
 
 lint: setup-lint

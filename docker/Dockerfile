@@ -9,7 +9,7 @@ COPY . .
 # the binary out of the cache and removes its debug information.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
-    cargo build --release --locked -p cli && \
+    cargo build --release --locked -p pgqueue-gateway && \
     strip --strip-debug -o /usr/local/bin/pgqueue-gateway target/release/pgqueue-gateway
 
 # The runtime image must provide the C library and OpenSSL that the binary was linked against. The entry point and the

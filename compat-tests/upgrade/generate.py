@@ -29,7 +29,7 @@ def build(release, work):
     source = work / release
     source.mkdir(exist_ok=True)
     subprocess.run(["tar", "-x", "-C", source], input=subprocess.check_output(["git", "archive", release], cwd=ROOT), check=True)
-    subprocess.run(["cargo", "build", "--locked", "-p", "cli", "--target-dir", "target"], cwd=source, check=True)
+    subprocess.run(["cargo", "build", "--locked", "--bin", "pgqueue-gateway", "--target-dir", "target"], cwd=source, check=True)
     return source / "target/debug/pgqueue-gateway"
 
 
