@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # Installs what is missing on Debian or Ubuntu for the named jobs, and says in one line what it
 # cannot install. Does nothing, and asks for no rights, where everything is there.
+# On macOS, setup-macos.sh handles dev and dist, and the tests and benchmarks are not supported.
 #
 #   scripts/setup.sh dev     C compiler, PostgreSQL server and psql, kcat
+#   scripts/setup.sh dist    C compiler, dpkg-dev
 #   scripts/setup.sh lint    C compiler, Python with venv, ShellCheck
 #   scripts/setup.sh test    C compiler, PostgreSQL server and psql, PgBouncer, kcat, Python with venv, Prometheus
 #   scripts/setup.sh compat  and a JDK with Maven, Go, Node.js, libevent
@@ -43,6 +45,12 @@ need_build() {
     need psql postgresql-client
 }
 
+need_dist() {
+    need cc build-essential
+    need_openssl
+    [ ! -e /etc/debian_version ] || need dpkg-shlibdeps dpkg-dev
+}
+
 need_lint() {
     need cc build-essential
     need_openssl
@@ -77,6 +85,9 @@ need_header() {
 
 need_compat() {
     need_test
+    need_dist
+    need git git
+    need man man-db
     need javac default-jdk-headless
     need mvn maven
     need go golang-go
@@ -118,26 +129,37 @@ need_profile() {
 }
 
 case "${1:-}" in
-    dev | lint | test | compat | bench | profile) "need_$1" ;;
-    *) echo "usage: scripts/setup.sh dev|lint|test|compat|bench|profile" >&2; exit 2 ;;
+    dev | dist | lint | test | compat | bench | profile) ;;
+    *) echo "usage: scripts/setup.sh dev|dist|lint|test|compat|bench|profile" >&2; exit 2 ;;
 esac
 
 command -v cargo >/dev/null 2>&1 || {
     echo "cargo was not found; install Rust $(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml) or newer" >&2
     exit 1
 }
+if [[ $OSTYPE == darwin* ]]; then
+    case $1 in
+        dev | dist) exec "$(dirname "$0")/setup-macos.sh" "$1" ;;
+        lint) ;;
+        *) echo "the tests and benchmarks require Linux" >&2; exit 1 ;;
+    esac
+fi
+
+"need_$1"
 [ "${#missing[@]}" -eq 0 ] && [ "${#extensions[@]}" -eq 0 ] && exit 0
 
 list=$([ "${#missing[@]}" -eq 0 ] || printf '%s\n' "${missing[@]}" | sort -u | tr '\n' ' ')
+# Before bash 4.4, `set -u` rejects the expansion of an empty array.
+wanted=$list${extensions[0]+${extensions[*]/#/pg_}}
 command -v apt-get >/dev/null 2>&1 ||
-    { echo "apt-get was not found; install the equivalents of these Debian packages: $list${extensions[*]/#/pg_}" >&2; exit 1; }
+    { echo "apt-get was not found; install the equivalents of these Debian packages: $wanted" >&2; exit 1; }
 as_root=()
 if [ "$(id -u)" -ne 0 ]; then
     command -v sudo >/dev/null 2>&1 ||
-        { echo "sudo was not found; run this script as root to install: $list${extensions[*]/#/pg_}" >&2; exit 1; }
+        { echo "sudo was not found; run this script as root to install: $wanted" >&2; exit 1; }
     as_root=(sudo)
 fi
-echo "installing: $list${extensions[*]/#/pg_}"
+echo "installing: $wanted"
 # Debian starts a cluster of its own for a new PostgreSQL server; ours are private, so it must not.
 "${as_root[@]}" mkdir -p /etc/postgresql-common
 [ -e /etc/postgresql-common/createcluster.conf ] ||
