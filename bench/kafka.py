@@ -1,4 +1,4 @@
-"""The few requests of the Kafka protocol that set up and count: topics, ends of logs, single fetches."""
+"""A minimal Kafka client that creates topics, counts records and sends single Produce and Fetch requests."""
 
 import socket
 import struct
@@ -54,6 +54,17 @@ class Client:
             if time.monotonic() > deadline:
                 raise RuntimeError(f"{name} has no leaders after two minutes")
             time.sleep(0.05)
+
+    def auto_create_topic(self, name: str) -> None:
+        """Requests the topic's metadata as a producer does, which creates the topic if it is missing."""
+        self.call(3, 4, struct.pack(">i", 1) + _string(name) + struct.pack(">?", True))
+
+    def produce(self, topic: str, partition: int, batch: bytes) -> tuple[int, int]:
+        """Sends one record batch with acks=all. Returns the error code and the offset of the first record."""
+        body = struct.pack(">hhii", -1, -1, 30_000, 1) + _string(topic) + struct.pack(">iii", 1, partition, len(batch))
+        response = self.call(0, 3, body + batch)
+        response.int32(), response.string(), response.int32(), response.int32()
+        return response.int16(), response.int64()
 
     def ends(self, topic, partitions):
         """The high watermark of each partition."""

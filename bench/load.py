@@ -12,6 +12,8 @@ class Load:
     name = ""
     #: More rounds than these say nothing new: the load itself takes minutes or counts what does not vary.
     most_rounds = 100
+    #: False if the load starts its own servers and must run while the shared PostgreSQL and Kafka are stopped.
+    uses_shared_servers = True
 
     def lanes(self, bench):
         raise NotImplementedError
@@ -107,6 +109,7 @@ class Sizes:
     groups: tuple = (1, 10, 100, 1_000)
     growth_records: int = 300_000
     growth_idle_seconds: int = 15
+    startup_idle_seconds: int = 30
 
 
 #: `--quick`: to see that every load works.
@@ -116,7 +119,7 @@ QUICK = Sizes(
     end_to_end_jvm_warm_up_seconds=5,
     java_end_to_end_records=200, tail_seconds=8, idle_consumers=100, idle_groups=10, idle_seconds=10,
     table_rows=1_000_000, table_records=100_000, seeks=100, memory_seconds=20, held_seconds=30,
-    partitions=(1, 100), groups=(1, 20), growth_records=50_000, growth_idle_seconds=5)
+    partitions=(1, 100), groups=(1, 20), growth_records=50_000, growth_idle_seconds=5, startup_idle_seconds=3)
 
 #: `bench-smoke`: small enough for a debug build within a minute and a half.
 SMOKE = Sizes(wal_files=16, small_records=120_000, cold_records=150_000, producers=100, window_seconds=4, tail_seconds=6)

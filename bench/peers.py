@@ -5,6 +5,7 @@ import shutil
 import signal
 import subprocess
 import time
+from pathlib import Path
 
 from kafka import Client
 from machine import ROOT, WORK, MemorySampler, cpu_seconds, resident_bytes
@@ -64,6 +65,30 @@ class Gateway(Server):
         return self.bench.postgres.statements(self.database)
 
 
+def kafka_java(jars: Path) -> list[str]:
+    """The JVM command line of Kafka's start script, without the main class."""
+    return ["java", "-server", "-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
+            "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
+            "-Djava.awt.headless=true", "-cp", f"{jars}/*"]
+
+
+def kafka_properties(bootstrap: str, data: Path) -> str:
+    """The settings that a single node needs. All others keep Kafka's defaults."""
+    controller = f"127.0.0.1:{free_port()}"
+    return f"""\
+process.roles=broker,controller
+node.id=1
+controller.quorum.voters=1@{controller}
+listeners=PLAINTEXT://{bootstrap},CONTROLLER://{controller}
+advertised.listeners=PLAINTEXT://{bootstrap}
+controller.listener.names=CONTROLLER
+log.dirs={data}
+offsets.topic.replication.factor=1
+transaction.state.log.replication.factor=1
+transaction.state.log.min.isr=1
+"""
+
+
 class Kafka(Server):
     """Apache Kafka as its quick start runs it: one node, the defaults of its configuration and start script."""
 
@@ -71,29 +96,14 @@ class Kafka(Server):
 
     def __init__(self, tools):
         self.directory = WORK / "apache-kafka"
-        self.java = ["java", "-server", "-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
-                     "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
-                     "-Djava.awt.headless=true", "-cp", f"{tools.server_jars}/*"]
+        self.java = kafka_java(tools.server_jars)
         self.bootstrap = f"127.0.0.1:{free_port()}"
 
     def __enter__(self):
         shutil.rmtree(self.directory, ignore_errors=True)
         self.directory.mkdir(parents=True)
         properties, log = self.directory / "server.properties", self.directory / "server.log"
-        controller = f"127.0.0.1:{free_port()}"
-        # Only what one node needs; everything else is Kafka's default.
-        properties.write_text(f"""\
-process.roles=broker,controller
-node.id=1
-controller.quorum.voters=1@{controller}
-listeners=PLAINTEXT://{self.bootstrap},CONTROLLER://{controller}
-advertised.listeners=PLAINTEXT://{self.bootstrap}
-controller.listener.names=CONTROLLER
-log.dirs={self.directory}/data
-offsets.topic.replication.factor=1
-transaction.state.log.replication.factor=1
-transaction.state.log.min.isr=1
-""", encoding="utf-8")
+        properties.write_text(kafka_properties(self.bootstrap, self.directory / "data"), encoding="utf-8")
         with open(log, "wb") as out:
             cluster = subprocess.run([*self.java, "kafka.tools.StorageTool", "random-uuid"], check=True,
                                      capture_output=True, text=True).stdout.split()[-1]

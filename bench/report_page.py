@@ -42,7 +42,7 @@ def page(results: Results) -> str:
                                     [[label, *key[:3]] for key, label in labels.items()], align="---")]
     for settings in dict.fromkeys(key[3] for key in labels):
         users = ", ".join(label for key, label in labels.items() if key[3] == settings)
-        blocks.append(f"PostgreSQL settings on {users}: {settings}.")
+        blocks.append(f"PostgreSQL settings on {users}: {settings or 'as set by `pgqueue-gateway standalone`'}.")
     return "\n\n".join(wrap(block) for block in blocks if block) + "\n"
 
 
@@ -59,8 +59,9 @@ def provenance(load: str, run: Run, label: str) -> str:
         return f"{text} Command: `make soak-load`."
     rounds = max(map(len, run["lanes"].values()))
     quick = " --quick" if run["sizes"] == "quick" else ""
-    return (f"{text} Peak gateway memory: {number(run['resident_mb'])} MB."
-            f" Command: `make bench BENCH='--loads {load} --rounds {rounds}{quick}'`.")
+    if "resident_mb" in run:
+        text += f" Peak gateway memory: {number(run['resident_mb'])} MB."
+    return f"{text} Command: `make bench BENCH='--loads {load} --rounds {rounds}{quick}'`."
 
 
 def wrap(block: str) -> str:

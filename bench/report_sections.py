@@ -5,7 +5,8 @@ Each function returns Markdown blocks. The text draws no conclusions, because th
 
 from collections.abc import Callable
 
-from load import Sizes
+from first_record import RETRY_SECONDS
+from load import Found, Sizes
 from report_tables import BACKLOG_MS, SYSTEMS, Run, lane_table, median, number, table
 from soak_report import early, late
 
@@ -160,6 +161,29 @@ def memory(run: Run, sizes: Sizes) -> list[str]:
     ]
 
 
+def startup(run: Run, sizes: Sizes) -> list[str]:
+    columns = {"Empty volume (s)": "empty_s", "Restart (s)": "restart_s", "Idle memory (MB)": "idle_pss_mb"}
+    figures = lane_table(run, columns, {"gateway": "Gateway with PostgreSQL", "kafka": "Kafka"})
+    blocks = [
+        f"""`pgqueue-gateway standalone` runs its own PostgreSQL server. Each system starts on an empty directory, idles for
+        {sizes.startup_idle_seconds} seconds, is stopped with SIGTERM and starts again on the same directory. The times run from the start
+        of the first process until one record is acknowledged with `acks=all`, and include creating the topic on the empty volume. The
+        client sends a Metadata and a Produce request and retries after {RETRY_SECONDS * 1000:g} ms, so a client library's backoff is not
+        included. Memory is the proportional set size (PSS) of all of a system's processes at the end of the idle period.""",
+        """Kafka starts as it does in the `apache/kafka` image: with a 1 GB heap and class data sharing archives, and with one JVM that
+        formats the storage, or finds it formatted, before the broker's JVM. Neither system runs in a container, and an unmeasured start
+        puts the programs of both into the page cache.""",
+        figures,
+    ]
+    if "kafka" in run["lanes"]:
+        found = Found(run["lanes"])
+        ratios = [number(found.ratio(metric, "gateway", "kafka"), digits=2) for metric in columns.values()]
+        blocks[-1] += f"\n| Gateway relative to Kafka | {' | '.join(ratios)} |"
+        empty, restart = (number(found.median("kafka", metric)) for metric in ("empty_format_s", "restart_format_s"))
+        blocks.append(f"Kafka's times include {empty} s for the formatting step on the empty volume and {restart} s on the restart.")
+    return blocks
+
+
 def soak(run: Run, _: Sizes) -> list[str]:
     readers = [(topic["sent"], reader) for topic in run["totals"].values() for reader in topic["readers"]]
     delivery = {
@@ -202,6 +226,7 @@ SECTIONS: dict[str, tuple[str, Callable[[Run, Sizes], list[str]]]] = {
     "cold-read": ("Consuming", cold_read),
     "round-trip": ("Produce latency", round_trip),
     "end-to-end": ("End-to-end latency", end_to_end),
+    "startup": ("Startup time and idle memory", startup),
     "groups-at-tail": ("Several groups on one topic", groups_at_tail),
     "many-rows": ("Table size", many_rows),
     "many-partitions": ("Number of partitions", many_partitions),

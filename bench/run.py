@@ -14,6 +14,7 @@ from pathlib import Path
 
 import loads
 import report
+from bare import bench_without_servers
 from clients import Clients
 from load import QUICK, Sizes
 from machine import ROOT, WORK, facts
@@ -39,6 +40,12 @@ class Bench:
         """Something for a plot that no lane measures."""
         self.extras.setdefault(load, {})[name] = value
 
+    def settle(self):
+        self.postgres.settle()
+
+    def postgres_facts(self):
+        return {"postgres": self.postgres.version(), "settings": SETTINGS}
+
 
 def main():
     asked = arguments()
@@ -50,21 +57,11 @@ def main():
     if asked.rows:
         sizes = dataclasses.replace(sizes, table_rows=asked.rows)
     results, failed = stored(asked.out), []
-    with bench_of(asked.gateway, sizes, with_kafka=asked.without != "kafka") as bench:
-        about = {**facts(bench.gateway), "postgres": bench.postgres.version(), "settings": SETTINGS, "rounds": asked.rounds,
-                 "sizes": "quick" if asked.quick else "full"}
-        for load in chosen:
-            started = time.monotonic()
-            bench.resident.clear()
-            try:
-                lanes = measure(bench, load, asked.rounds)
-            except Exception:  # An hour of the other loads is not lost for it.
-                traceback.print_exc()
-                failed.append(load.name)
-                continue
-            results[load.name] = {**about, "lanes": lanes, "extra": bench.extras.get(load.name, {}),
-                                  "resident_mb": max(bench.resident) / 1e6, "seconds": round(time.monotonic() - started)}
-            write(asked.out, results)
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
+    for shared, environment in ((False, bench_without_servers), (True, bench_of)):
+        if group := [load for load in chosen if load.uses_shared_servers == shared]:
+            with environment(asked.gateway, sizes, with_kafka=asked.without != "kafka") as bench:
+                failed += run_loads(bench, group, asked, results)
     if not results:
         sys.exit("nothing was measured")
     run([python(), ROOT / "bench/plots.py", asked.out], ROOT)
@@ -73,6 +70,27 @@ def main():
     print(f"written: {asked.out}")
     if failed:
         sys.exit(f"these loads failed and their results were not updated: {', '.join(failed)}")
+
+
+def run_loads(bench, chosen, asked, results):
+    """Adds each load's measurements to `results` and saves them. Returns the names of the loads that failed."""
+    about = {**facts(bench.gateway), **bench.postgres_facts(), "rounds": asked.rounds, "sizes": "quick" if asked.quick else "full"}
+    failed = []
+    for load in chosen:
+        started = time.monotonic()
+        bench.resident.clear()
+        try:
+            lanes = measure(bench, load, asked.rounds)
+        except Exception:  # The remaining loads still run.
+            traceback.print_exc()
+            failed.append(load.name)
+            continue
+        results[load.name] = {**about, "lanes": lanes, "extra": bench.extras.get(load.name, {}),
+                              "seconds": round(time.monotonic() - started)}
+        if bench.resident:
+            results[load.name]["resident_mb"] = max(bench.resident) / 1e6
+        write(asked.out, results)
+    return failed
 
 
 def arguments():
@@ -116,7 +134,7 @@ def measure(bench, load, rounds):
     with load.prepared(bench) as prepared:
         for number in range(min(rounds, load.most_rounds)):
             for lane in load.lanes(bench):
-                bench.postgres.settle()
+                bench.settle()
                 measured = load.measure(bench, lane, prepared)
                 found.setdefault(lane, []).append(measured)
                 shown = ", ".join(f"{name} {value:,.6g}" for name, value in measured.items() if isinstance(value, (int, float)))

@@ -10,8 +10,8 @@ RESIDENT_LIMIT_MB = 300
 def target_table(results: Results) -> str:
     measured = [load for load in loads.ALL if load.name in results]
     rows = [row for load in measured for row in load.rows(Found(results[load.name]["lanes"]))]
-    if measured:
-        peak, name = max((results[load.name]["resident_mb"], load.name) for load in measured)
+    if peaks := [(results[load.name]["resident_mb"], load.name) for load in measured if "resident_mb" in results[load.name]]:
+        peak, name = max(peaks)
         rows.append(Row(load="peak memory of all loads", figure=f"< {RESIDENT_LIMIT_MB} MB resident", value=peak, unit="MB",
                         limit=RESIDENT_LIMIT_MB, at_least=False, behind=f"in {name}, sampled every second"))
     # A row has no value if `--without kafka` skipped its lane.

@@ -1,9 +1,10 @@
 """The loads, in the order in which they run; one file each."""
 
 from . import (cold_read, compressed, end_to_end, groups_at_tail, growth, held_snapshot, idle, many_producers, many_rows, memory,
-               produce, round_trip, transactions)
+               produce, round_trip, startup, transactions)
 
 ALL = [
+    startup.Startup(),
     produce.Produce100(),
     produce.Produce1K(),
     compressed.Compressed(),
