@@ -89,7 +89,7 @@ AS $$
 $$;
 
 -- step: topics follow the broker defaults (brief SHARE ROW EXCLUSIVE lock on kafka_config)
--- The defaults combine two rows, so the age limit is compared before and after the whole statement.
+-- The defaults combine several rows, so the age limit is compared before and after the whole statement.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_follow_topic_defaults()
 RETURNS trigger
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER

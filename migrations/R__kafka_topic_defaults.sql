@@ -1,5 +1,5 @@
--- The configurations of a topic that says nothing itself, as far as they were set at run time: what was set on a broker
--- precedes the cluster-wide default. `kafka_topic_defaults() || topic.kafka_config` is all that was set for a topic.
+-- The defaults of topic configurations. A value set on a broker overrides the cluster-wide default, which overrides the
+-- gateways' startup settings. `kafka_topic_defaults() || topic.kafka_config` is all that was set for a topic.
 
 -- step: kafka_topic_defaults
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_topic_defaults()
@@ -7,6 +7,7 @@ RETURNS jsonb
 LANGUAGE sql STABLE
 SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT coalesce((SELECT configs FROM __SCHEMA__.__PREFIX___kafka_config WHERE resource_type = 'broker-default'), '{}')
+    SELECT coalesce((SELECT configs FROM __SCHEMA__.__PREFIX___kafka_config WHERE resource_type = 'broker-static'), '{}')
+        || coalesce((SELECT configs FROM __SCHEMA__.__PREFIX___kafka_config WHERE resource_type = 'broker-default'), '{}')
         || coalesce((SELECT configs FROM __SCHEMA__.__PREFIX___kafka_config WHERE resource_type = 'broker'), '{}')
 $$;

@@ -2,6 +2,7 @@
 
 mod for_all;
 mod ready;
+mod startup_settings;
 
 use std::{fmt::Display, sync::Arc, time::Duration};
 
@@ -177,9 +178,7 @@ async fn look_at_acls(shared: Arc<Shared>) -> Result<Next, StoreError> {
 }
 
 async fn look_at_certificates(shared: Arc<Shared>) -> Result<Next, StoreError> {
-    let Some(tls) = &shared.tls else { return Ok(Next::Never) };
-    tls.look_again();
-    Ok(Next::InTime)
+    Ok(if shared.tls.reload() { Next::InTime } else { Next::Never })
 }
 
 async fn expire_offsets(shared: Arc<Shared>) -> Result<Next, StoreError> {

@@ -14,6 +14,7 @@ mod group;
 mod kind;
 mod table;
 pub(crate) mod topic;
+mod topic_default;
 
 pub(crate) use alter::{Alteration, alter, authorize, broker_resource};
 pub(crate) use change::{Change, Changes, Operation};
@@ -25,3 +26,4 @@ pub(crate) use describe::{
 };
 pub(crate) use kind::Kind;
 pub use table::markdown_table;
+pub use topic_default::TopicDefault;

@@ -21,7 +21,7 @@ use crate::{
         budget::{AnswerMemory, Budgets},
         log_limit::LogLimit,
         shutdown::Shutdown,
-        tls::Tls,
+        tls::TlsByListener,
     },
     quotas::Quotas,
     readiness::Readiness,
@@ -45,8 +45,7 @@ pub(crate) struct Shared {
     pub(crate) authorizer: Authorizer,
     /// At least one.
     pub(crate) listeners: Vec<Arc<Listener>>,
-    /// If one of them has it.
-    pub(crate) tls: Option<Tls>,
+    pub(crate) tls: TlsByListener,
     pub(crate) log_limit: LogLimit,
     pub(crate) resolver: Resolver,
     pub(crate) fetch_sessions: FetchSessionCache,
@@ -60,6 +59,14 @@ impl Shared {
     /// As `advertised.listeners` has them.
     pub(crate) fn advertised_listeners(&self) -> String {
         self.listeners.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
+    }
+
+    /// The ID is cached, so it must not be read before `--cluster-id` has been stored.
+    pub(crate) async fn cluster_id(&self) -> Result<String, StoreError> {
+        if self.config.cluster_id.is_some() && !self.readiness.is_prepared() {
+            return Err(StoreError::SchemaNotReady("the gateway is still starting".to_owned()));
+        }
+        self.store.cluster.cluster_id().await
     }
 
     /// Why Kafka requests cannot be served now, in words.

@@ -35,7 +35,7 @@ mod topic_creation;
 mod write_limits;
 
 pub use authentication::{DEFAULT_ITERATIONS, ITERATIONS, ScramMechanism};
-pub use config_resource::markdown_table as config_table;
+pub use config_resource::{TopicDefault, markdown_table as config_table};
 pub use https::{https_client, local_client};
 pub use metrics::markdown_table as metric_table;
 pub use net::tls::TlsError;
@@ -50,7 +50,7 @@ use wire::FrameLimits;
 use crate::{
     acl::Authorizer,
     authentication::Authenticator,
-    config::{Config, Contradiction, ListenerConfig, ServerConfig},
+    config::{Config, Contradiction, ListenAddress, ListenerConfig, ServerConfig},
     context::Shared,
     coordinator::Coordinator,
     declared_topics::InvalidDeclaration,
@@ -63,7 +63,7 @@ use crate::{
         listener,
         open_files::{self, TooFewOpenFiles},
         shutdown::Shutdown,
-        tls::Tls,
+        tls::TlsByListener,
     },
     readiness::Readiness,
     resolve::Resolver,
@@ -90,7 +90,7 @@ pub enum StartError {
     #[error(transparent)]
     Tls(#[from] TlsError),
     #[error("cannot listen on {address} ({option}): {error}")]
-    Listen { option: &'static str, address: SocketAddr, error: io::Error },
+    Listen { option: &'static str, address: ListenAddress, error: io::Error },
     #[error("{0}")]
     Database(StoreError),
 }
@@ -129,14 +129,14 @@ impl Gateway {
         let store = Store::connect(store).map_err(StartError::Database)?;
         let (mut sockets, mut listeners, mut kafka_addrs) = (Vec::new(), Vec::new(), Vec::new());
         for ListenerConfig { name, protocol, listen, advertised, max_connections } in server.listeners()? {
-            let (socket, address) = bind("--listen", listen).await?;
+            let (socket, address) = bind("--listen", &listen)?;
             sockets.push(socket);
             kafka_addrs.push(address);
-            let advertised = advertised.unwrap_or_else(|| address.into());
+            let advertised = advertised.unwrap_or_else(|| listen.advertised(address));
             listeners.push(Listener::new(name, protocol, advertised, max_connections));
         }
         let tls = secured(&server)?;
-        let (http, http_addr) = bind("--http-listen", server.http_listen).await?;
+        let (http, http_addr) = bind("--http-listen", &ListenAddress::Ip(server.http_listen))?;
         let shared = Arc::new(compose(server, store, listeners, tls));
         shared.shutdown.spawn(http::run(http, shared.clone()));
         let prepared = match Box::pin(first_look(&shared)).await {
@@ -156,7 +156,8 @@ impl Gateway {
         write_limits::install(&shared);
         let writers = shared.store.log.spawn_writers();
         for ((socket, address), listener) in sockets.into_iter().zip(&kafka_addrs).zip(&shared.listeners) {
-            if !address.ip().is_loopback() && !shared.config.asks_who_clients_are(listener.protocol) {
+            if !address.ip().is_loopback() && !shared.config.requires_authentication(&listener.name, listener.protocol)
+            {
                 warn!(%listener, %address, "listener does not require authentication: any client that can connect \
                     can read, write and delete all data unless ACLs prevent it; see docs/security.md");
             }
@@ -184,6 +185,11 @@ impl Handle {
     /// Where the HTTP port listens.
     pub fn http_addr(&self) -> SocketAddr {
         self.http_addr
+    }
+
+    /// Whether Kafka requests can be served, as `/health/ready` reports it.
+    pub fn is_ready(&self) -> bool {
+        self.shared.why_not_ready().is_none()
     }
 
     pub fn store(&self) -> &Store {
@@ -239,16 +245,12 @@ pub fn check_certificates(config: &ServerConfig) -> Result<(), StartError> {
     secured(config).map(drop)
 }
 
-/// `None`: no port has TLS.
-fn secured(config: &ServerConfig) -> Result<Option<Tls>, StartError> {
-    let listeners = config.listeners()?;
-    let has_tls =
-        config.http_security_protocol.has_tls() || listeners.iter().any(|listener| listener.protocol.has_tls());
-    Ok(has_tls.then(|| Tls::new(config.tls.clone())).transpose()?)
+fn secured(config: &ServerConfig) -> Result<TlsByListener, StartError> {
+    Ok(TlsByListener::new(config, &config.listeners()?)?)
 }
 
 /// What all requests share.
-fn compose(config: ServerConfig, store: Store, listeners: Vec<Arc<Listener>>, tls: Option<Tls>) -> Shared {
+fn compose(config: ServerConfig, store: Store, listeners: Vec<Arc<Listener>>, tls: TlsByListener) -> Shared {
     let shutdown = Shutdown::default();
     let membership = Membership::new(&config, store.cluster.clone(), &listeners);
     let coordinator = Coordinator::new(&config.groups, store.clone(), membership.clone(), shutdown.clone());
@@ -265,7 +267,7 @@ fn compose(config: ServerConfig, store: Store, listeners: Vec<Arc<Listener>>, tl
         admission: Admission::new(&config.limits),
         listeners,
         tls,
-        authenticator: Authenticator::new(&config.sasl, store.security.clone()),
+        authenticator: Authenticator::new(&config, store.security.clone()),
         authorizer: Authorizer::new(&config.authorizer),
         resolver: Resolver::new(store.clone()),
         fetch_sessions: FetchSessionCache::new(config.limits.max_incremental_fetch_session_cache_slots),
@@ -278,9 +280,9 @@ fn compose(config: ServerConfig, store: Store, listeners: Vec<Arc<Listener>>, tl
     }
 }
 
-async fn bind(option: &'static str, address: SocketAddr) -> Result<(TcpListener, SocketAddr), StartError> {
-    let failed = |error| StartError::Listen { option, address, error };
-    let socket = listener::listen(address).map_err(failed)?;
+fn bind(option: &'static str, address: &ListenAddress) -> Result<(TcpListener, SocketAddr), StartError> {
+    let failed = |error| StartError::Listen { option, address: address.clone(), error };
+    let socket = address.resolve().and_then(listener::listen).map_err(failed)?;
     let bound = socket.local_addr().map_err(failed)?;
     Ok((socket, bound))
 }

@@ -25,7 +25,7 @@ pub(super) async fn handle(
         CONTROLLERS => return Ok(error_response(version, request, ErrorCode::MismatchedEndpointType)),
         _ => return Ok(error_response(version, request, ErrorCode::UnsupportedEndpointType)),
     }
-    let cluster_id = ctx.shared.store.cluster.cluster_id().await?;
+    let cluster_id = ctx.shared.cluster_id().await?;
     let leadership = ctx.shared.store.cluster.leadership();
     let brokers = broker::all(ctx, leadership.as_deref());
     let controller = broker::controller(ctx, &brokers);

@@ -105,7 +105,7 @@ fn is_malformed(version: i16, topic: &MetadataRequestTopic) -> bool {
 
 /// Known once Postgres was reached; until then null, which clients read as "not known yet".
 async fn cluster_id(ctx: &RequestContext) -> Option<StrBytes> {
-    ctx.shared.store.cluster.cluster_id().await.ok().map(StrBytes::from_string)
+    ctx.shared.cluster_id().await.ok().map(StrBytes::from_string)
 }
 
 /// The topics that were asked for, each found, made, or with its error.

@@ -24,7 +24,7 @@ pub(super) async fn handle(
     if !SecurityProtocol::has_sasl(ctx.session.listener.protocol) {
         return Ok(error_response(version, request, ErrorCode::IllegalSaslState));
     }
-    let enabled = &ctx.shared.config.sasl.sasl_enabled_mechanisms;
+    let enabled = ctx.shared.config.sasl_mechanisms_of(&ctx.session.listener.name);
     let code = match Mechanism::find(&request.mechanism).filter(|mechanism| enabled.contains(mechanism)) {
         Some(mechanism) => {
             ctx.session.login.begin(mechanism, version == 0);

@@ -1,4 +1,7 @@
-use std::time::{Duration, Instant};
+use std::{
+    collections::BTreeMap,
+    time::{Duration, Instant},
+};
 
 use store::Security;
 use tokio::time::sleep;
@@ -12,7 +15,7 @@ use super::{
     scram::{self, Challenge, Step},
 };
 use crate::{
-    config::{Mechanism, PasswordsOf, SaslConfig},
+    config::{Mechanism, Passwords, PasswordsOf, ServerConfig},
     net::log_limit::LogLimit,
     session::{Principal, Session},
 };
@@ -24,6 +27,8 @@ const REFUSAL_DELAY: Duration = Duration::from_millis(100);
 pub(crate) struct Authenticator {
     security: Security,
     plain_passwords: PasswordsOf,
+    /// By listener name, for the listeners that have their own PLAIN users.
+    plain_users: BTreeMap<String, Passwords>,
     oauth_bearer: OauthBearer,
     pub(crate) delegation_tokens: DelegationTokens,
     /// Until a client has to log in again; 0: never.
@@ -45,16 +50,17 @@ impl std::fmt::Debug for Authenticator {
 }
 
 impl Authenticator {
-    pub(crate) fn new(config: &SaslConfig, security: Security) -> Self {
+    pub(crate) fn new(server: &ServerConfig, security: Security) -> Self {
+        let config = &server.sasl;
+        let listeners = server.listener_security.iter();
+        let plain_users = listeners.filter_map(|(name, own)| Some((name.clone(), own.plain_users.clone()?))).collect();
         let lifetime = Duration::from_millis(config.connections_max_reauth_ms);
-        if let Some(warning) = config.oauth_bearer_warning() {
-            warn!("{warning}");
-        }
         let oauth_bearer = OauthBearer::new(config.oauth_bearer.clone());
         let delegation_tokens = DelegationTokens::new(&config.delegation_tokens);
         Self {
             security,
             plain_passwords: config.sasl_plain_passwords,
+            plain_users,
             oauth_bearer,
             delegation_tokens,
             lifetime,
@@ -117,7 +123,10 @@ impl Authenticator {
         let step = match changed_mechanism(session, mechanism) {
             Some(refusal) => Err(refusal),
             None => match mechanism {
-                Mechanism::Plain => plain::check(&self.security, self.plain_passwords, token).await,
+                Mechanism::Plain => {
+                    let users = self.plain_users.get(&session.listener.name);
+                    plain::check(&self.security, self.plain_passwords, users, token).await
+                }
                 Mechanism::OauthBearer => self.oauth_bearer.check(token).await,
                 Mechanism::ScramSha256 | Mechanism::ScramSha512 => {
                     scram::step(&self.security, &self.delegation_tokens, mechanism, challenge, token).await

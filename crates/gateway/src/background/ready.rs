@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use store::{Drift, StoreError};
 use tracing::{info, warn};
 
+use super::startup_settings;
 use crate::{
     context::Shared,
     declared_topics,
@@ -14,6 +15,7 @@ use crate::{
 /// What has to be there before the first request: the schema, the ACLs and the declared topics.
 pub(crate) async fn prepare(shared: &Shared) -> Result<(), StoreError> {
     prepare_schema(shared).await?;
+    startup_settings::store(&shared.config, &shared.store).await?;
     advance_sequences(shared).await?;
     // Advisory: a role that cannot read the statistics views can still serve.
     for warning in shared.store.schema.server_warnings().await.unwrap_or_default() {

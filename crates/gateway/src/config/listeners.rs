@@ -9,7 +9,7 @@ use std::{
 
 use clap::ValueEnum;
 
-use super::{Contradiction, HostPort};
+use super::{Contradiction, HostPort, ListenAddress};
 
 /// What a listener speaks (Kafka: `SecurityProtocol`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -82,13 +82,13 @@ impl<A: fmt::Display> fmt::Display for Addresses<A> {
     }
 }
 
-impl From<SocketAddr> for Addresses<SocketAddr> {
+impl From<SocketAddr> for Addresses<ListenAddress> {
     fn from(address: SocketAddr) -> Self {
-        Self(vec![(None, address)])
+        Self(vec![(None, ListenAddress::Ip(address))])
     }
 }
 
-impl From<([u8; 4], u16)> for Addresses<SocketAddr> {
+impl From<([u8; 4], u16)> for Addresses<ListenAddress> {
     fn from(address: ([u8; 4], u16)) -> Self {
         SocketAddr::from(address).into()
     }
@@ -128,7 +128,7 @@ pub struct ListenerConfig {
     /// In capitals.
     pub name: String,
     pub protocol: SecurityProtocol,
-    pub listen: SocketAddr,
+    pub listen: ListenAddress,
     /// `None`: the address that it listens on.
     pub advertised: Option<HostPort>,
     /// Connections at the same time; `None`: as many as all listeners together.
@@ -137,7 +137,7 @@ pub struct ListenerConfig {
 
 /// The options that make listeners.
 pub(super) struct Listeners<'o> {
-    pub(super) listen: &'o Addresses<SocketAddr>,
+    pub(super) listen: &'o Addresses<ListenAddress>,
     pub(super) advertise: Option<&'o Addresses<HostPort>>,
     pub(super) protocols: Option<&'o ByListener<SecurityProtocol>>,
     pub(super) limits: Option<&'o ByListener<u32>>,
@@ -162,14 +162,14 @@ impl Listeners<'_> {
                      --listener-security-protocol-map"
                 ))
             })?;
-            if let Some(other) = listeners.iter().find(|other| other.name == name || is_same(other.listen, *listen)) {
+            if let Some(other) = listeners.iter().find(|other| other.name == name || is_same(&other.listen, listen)) {
                 let other = format!("{}://{}", other.name, other.listen);
                 return Err(Contradiction::new(format!(
                     "--listen: {other} conflicts with {name}://{listen}; each listener needs a unique name and address"
                 )));
             }
             let max_connections = self.limits.and_then(|limits| limits.0.get(name).copied());
-            let (name, listen) = (name.to_owned(), *listen);
+            let (name, listen) = (name.to_owned(), listen.clone());
             listeners.push(ListenerConfig { name, protocol, listen, advertised: None, max_connections });
         }
         let is_there = |name: &String| listeners.iter().any(|listener| listener.name == *name);
@@ -198,7 +198,7 @@ impl Listeners<'_> {
             listener.advertised = Some(advertised.clone());
         }
         for ListenerConfig { name, listen, advertised, .. } in &listeners {
-            Contradiction::unless(!listen.ip().is_unspecified() || advertised.is_some(), || {
+            Contradiction::unless(!listen.is_wildcard_ip() || advertised.is_some(), || {
                 format!(
                     "--listen {name}://{listen} is a wildcard address; add --advertise {name}://HOST:PORT with an \
                      address that clients can reach"
@@ -208,7 +208,7 @@ impl Listeners<'_> {
             Contradiction::unless(!told.is_some_and(|ip| ip.is_unspecified()), || {
                 format!("--advertise: listener {name} has a wildcard address; use one that clients can reach")
             })?;
-            Contradiction::unless(!is_same(*listen, self.http_listen), || {
+            Contradiction::unless(!is_same(listen, &ListenAddress::Ip(self.http_listen)), || {
                 format!("--listen and --http-listen both use {listen}; change one of the ports")
             })?;
         }
@@ -216,7 +216,7 @@ impl Listeners<'_> {
     }
 }
 
-fn is_same(a: SocketAddr, b: SocketAddr) -> bool {
+fn is_same(a: &ListenAddress, b: &ListenAddress) -> bool {
     a == b && a.port() != 0
 }
 
@@ -282,7 +282,7 @@ mod tests {
             ("0.0.0.0:1", None, "--advertise"),
             ("0.0.0.0:1", Some("[::]:1"), "--advertise: listener PLAINTEXT"),
             ("127.0.0.1:9644", None, "--http-listen"),
-            ("kafka:9092", None, "kafka:9092"),
+            ("kafka", None, "HOST:PORT"),
         ] {
             let refused = listeners(listen, advertise, None).unwrap_err();
             assert!(refused.contains(word), "{listen}: {refused}");

@@ -1,6 +1,6 @@
 use clap::{Args, ValueEnum};
 
-use super::{DelegationTokensConfig, OauthBearerConfig};
+use super::{DelegationTokensConfig, OauthBearerConfig, ScramUser, scram_user::ScramUserParser};
 
 /// Listeners with SASL in the name of their protocol.
 #[derive(Debug, Clone, Args)]
@@ -16,6 +16,12 @@ pub struct SaslConfig {
     #[arg(long, default_value = "users", value_name = "SOURCE")]
     pub sasl_plain_passwords: PasswordsOf,
 
+    /// SCRAM credentials to store at every startup, in the syntax of `kafka-storage format --add-scram`
+    ///
+    /// For example, `SCRAM-SHA-256=[name=alice,password=secret]`. Repeat the option or separate users with semicolons.
+    #[arg(long, value_delimiter = ';', value_name = "CREDENTIALS", hide_env_values = true, value_parser = ScramUserParser)]
+    pub add_scram: Vec<ScramUser>,
+
     /// Maximum time before a SASL client must reauthenticate, in milliseconds; 0 sets no limit
     /// (Kafka: `connections.max.reauth.ms`)
     #[arg(long, default_value_t = 0, value_name = "MS")]
@@ -29,12 +35,8 @@ pub struct SaslConfig {
 }
 
 impl SaslConfig {
-    /// A warning for start-up and `check` if OAUTHBEARER accepts tokens that were not issued for this gateway.
-    #[must_use]
-    pub fn oauth_bearer_warning(&self) -> Option<&'static str> {
-        if !self.sasl_enabled_mechanisms.contains(&Mechanism::OauthBearer) {
-            return None;
-        }
+    /// The warning, if OAUTHBEARER is enabled, that it accepts tokens that were not issued for this gateway.
+    pub(super) fn oauth_bearer_warning(&self) -> Option<&'static str> {
         if self.oauth_bearer.sasl_oauthbearer_unsecured {
             return Some(
                 "OAUTHBEARER checks no signature, issuer or audience, so any client can impersonate any user: \
@@ -80,6 +82,11 @@ impl Mechanism {
     /// By its registered name.
     pub(crate) fn find(name: &str) -> Option<Self> {
         Self::from_str(name, false).ok()
+    }
+
+    #[must_use]
+    pub fn is_scram(self) -> bool {
+        matches!(self, Self::ScramSha256 | Self::ScramSha512)
     }
 
     #[must_use]

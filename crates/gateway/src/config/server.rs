@@ -1,11 +1,11 @@
-use std::net::SocketAddr;
+use std::{collections::BTreeMap, net::SocketAddr};
 
 use clap::Args;
 
 use super::{
     Addresses, AuthorizerConfig, ByListener, ClientAuth, Contradiction, GroupsConfig, HostPort, LimitsConfig,
-    ListenerConfig, MaintenanceConfig, Mechanism, SaslConfig, SecurityProtocol, TlsConfig, TopicsConfig,
-    TransactionsConfig, listeners::Listeners,
+    ListenAddress, ListenerConfig, ListenerSecurity, MaintenanceConfig, Mechanism, SaslConfig, SecurityProtocol,
+    TlsConfig, TopicsConfig, TransactionsConfig, listeners::Listeners,
 };
 
 /// Everything but the store: the ports, and what is served on them. Where Apache Kafka has an option too, its name
@@ -16,14 +16,15 @@ pub struct ServerConfig {
     /// Comma-separated addresses on which to accept Kafka connections (Kafka: `listeners`)
     ///
     /// NAME is `PLAINTEXT` (the default), `SSL`, `SASL_PLAINTEXT`, `SASL_SSL` or a name defined in
-    /// `--listener-security-protocol-map`. IP cannot be a host name. Port 0 selects a free port.
-    #[arg(long, visible_alias = "listeners", default_value = "127.0.0.1:9092", value_name = "[NAME://]IP:PORT")]
-    pub listen: Addresses<SocketAddr>,
+    /// `--listener-security-protocol-map`. HOST is an IP address, a host name, or empty for all interfaces. Port 0
+    /// selects a free port.
+    #[arg(long, visible_alias = "listeners", default_value = "127.0.0.1:9092", value_name = "[NAME://]HOST:PORT")]
+    pub listen: Addresses<ListenAddress>,
 
     /// Comma-separated addresses that clients use to connect, one per listener (Kafka: `advertised.listeners`)
     ///
     /// Defaults to the `--listen` address, and is required for a listener on `0.0.0.0` or `[::]`. NAME can be omitted
-    /// if there is only one listener.
+    /// if there is only one listener. An empty HOST means this machine's host name.
     #[arg(long, visible_alias = "advertised-listeners", value_name = "[NAME://]HOST:PORT")]
     pub advertise: Option<Addresses<HostPort>>,
 
@@ -39,9 +40,13 @@ pub struct ServerConfig {
     #[arg(long, value_name = "NAME:PROTOCOL")]
     pub listener_security_protocol_map: Option<ByListener<SecurityProtocol>>,
 
+    /// TLS and SASL settings by listener name, from a Kafka configuration.
+    #[arg(skip)]
+    pub listener_security: BTreeMap<String, ListenerSecurity>,
+
     // Not 8081, where clients expect a schema registry beside their Kafka.
     /// Address of the HTTP server for health checks, metrics and consumer lag
-    #[arg(long, default_value = "127.0.0.1:9644", value_name = "IP:PORT")]
+    #[arg(long, default_value = "127.0.0.1:9644", value_name = "HOST:PORT", value_parser = ListenAddress::parse_resolved)]
     pub http_listen: SocketAddr,
 
     /// Security protocol of the HTTP server
@@ -60,6 +65,12 @@ pub struct ServerConfig {
     /// Broker ID, which must be unique among the gateways that share the tables (Kafka: `node.id`)
     #[arg(long, default_value_t = 1, value_name = "N", value_parser = clap::value_parser!(i32).range(0..))]
     pub node_id: i32,
+
+    /// Cluster ID for a new database, instead of a random ID (Kafka: `cluster.id`)
+    ///
+    /// A database that a gateway has already served keeps its ID.
+    #[arg(long, value_name = "ID", value_parser = cluster_id)]
+    pub cluster_id: Option<String>,
 
     /// Rack or availability zone of this gateway (Kafka: `broker.rack`)
     ///
@@ -113,16 +124,30 @@ impl ServerConfig {
         Listeners { listen, advertise, protocols, limits, http_listen: self.http_listen }.put_together()
     }
 
-    /// Whether nobody comes in by such a listener without saying who he is.
+    /// Whether every client of the listener must authenticate.
     #[must_use]
-    pub fn asks_who_clients_are(&self, protocol: SecurityProtocol) -> bool {
-        protocol.has_sasl() || protocol.has_tls() && self.tls.ssl_client_auth == ClientAuth::Required
+    pub fn requires_authentication(&self, listener: &str, protocol: SecurityProtocol) -> bool {
+        protocol.has_sasl() || protocol.has_tls() && self.tls_of(listener).ssl_client_auth == ClientAuth::Required
+    }
+
+    pub(crate) fn sasl_mechanisms_of(&self, listener: &str) -> &[Mechanism] {
+        self.listener_security.get(listener).map_or(&self.sasl.sasl_enabled_mechanisms, |own| &own.mechanisms)
+    }
+
+    fn tls_of(&self, listener: &str) -> &TlsConfig {
+        self.listener_security.get(listener).map_or(&self.tls, |own| &own.tls)
+    }
+
+    fn enables_oauth_bearer(&self) -> bool {
+        let of_listeners = self.listener_security.values().flat_map(|own| &own.mechanisms);
+        self.sasl.sasl_enabled_mechanisms.iter().chain(of_listeners).any(|one| *one == Mechanism::OauthBearer)
     }
 
     /// Warnings for startup and `check` about valid options that are probably mistakes.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
+        warnings.extend(self.sasl.oauth_bearer_warning().filter(|_| self.enables_oauth_bearer()).map(str::to_owned));
         let uses_tls = self.http_security_protocol.has_tls()
             || self.listeners().iter().flatten().any(|listener| listener.protocol.has_tls());
         if !uses_tls && !self.tls.ssl_keystore_location.is_empty() {
@@ -139,13 +164,21 @@ impl ServerConfig {
 
     pub(super) fn check(&self) -> Result<(), Contradiction> {
         let listeners = self.listeners()?;
-        let secured = listeners.iter().find(|listener| listener.protocol.has_tls());
-        let secured = secured.map(|listener| format!("listener {} in --listen", listener.name));
+        let mut secured = listeners.iter().filter(|listener| listener.protocol.has_tls()).peekable();
         let protocol = self.http_security_protocol;
-        let http = protocol.has_tls().then(|| format!("--http-security-protocol {}", protocol.name()));
-        self.tls.check(secured.or(http))?;
-        self.sasl.oauth_bearer.check(self.sasl.sasl_enabled_mechanisms.contains(&Mechanism::OauthBearer))?;
+        if protocol.has_tls() || secured.peek().is_none() {
+            self.tls.check(protocol.has_tls().then(|| format!("--http-security-protocol {}", protocol.name())))?;
+        }
+        for ListenerConfig { name, .. } in secured {
+            self.tls_of(name).check(Some(format!("listener {name} in --listen")))?;
+        }
+        self.sasl.oauth_bearer.check(self.enables_oauth_bearer())?;
         self.groups.check()?;
         self.limits.check()
     }
+}
+
+fn cluster_id(text: &str) -> Result<String, String> {
+    let is_valid = (1..=255).contains(&text.len()) && !text.contains(char::is_control);
+    is_valid.then(|| text.to_owned()).ok_or_else(|| "expected 1 to 255 printable characters".to_owned())
 }

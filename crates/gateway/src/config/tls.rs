@@ -2,23 +2,49 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 
-use super::{Contradiction, PrincipalMapping};
+use super::{Contradiction, PrincipalMapping, Secret};
 
 /// Listeners with SSL in the name of their protocol.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "TLS")]
 pub struct TlsConfig {
-    /// Comma-separated PEM files with the server certificate, chain and private key (Kafka: `ssl.keystore.location`)
+    /// Server certificate, chain and private key: a JKS or PKCS #12 file, or comma-separated PEM files
+    /// (Kafka: `ssl.keystore.location`)
     ///
-    /// One file can contain all three. The files are reloaded when they change.
+    /// One PEM file can contain all three. The files are reloaded when they change.
     #[arg(long, value_delimiter = ',', value_name = "FILE")]
     pub ssl_keystore_location: Vec<PathBuf>,
 
-    /// Comma-separated PEM files with the CA certificates for verifying clients (Kafka: `ssl.truststore.location`)
+    /// Password of a JKS or PKCS #12 keystore (Kafka: `ssl.keystore.password`)
+    #[arg(long, value_name = "PASSWORD", hide_env_values = true)]
+    pub ssl_keystore_password: Option<Secret>,
+
+    /// Password of the private key; defaults to the keystore's password (Kafka: `ssl.key.password`)
+    #[arg(long, value_name = "PASSWORD", hide_env_values = true)]
+    pub ssl_key_password: Option<Secret>,
+
+    /// Private key as PEM text, instead of a file (Kafka: `ssl.keystore.key`)
+    #[arg(long, value_name = "PEM", hide_env_values = true)]
+    pub ssl_keystore_key: Option<Secret>,
+
+    /// Server certificate and chain as PEM text, instead of a file (Kafka: `ssl.keystore.certificate.chain`)
+    #[arg(long, value_name = "PEM", hide_env_values = true)]
+    pub ssl_keystore_certificate_chain: Option<Secret>,
+
+    /// Comma-separated JKS, PKCS #12 or PEM files with the CA certificates for verifying clients
+    /// (Kafka: `ssl.truststore.location`)
     ///
     /// The files are reloaded when they change.
     #[arg(long, value_delimiter = ',', value_name = "FILE")]
     pub ssl_truststore_location: Vec<PathBuf>,
+
+    /// Password of a JKS or PKCS #12 truststore (Kafka: `ssl.truststore.password`)
+    #[arg(long, value_name = "PASSWORD", hide_env_values = true)]
+    pub ssl_truststore_password: Option<Secret>,
+
+    /// CA certificates for verifying clients as PEM text, instead of a file (Kafka: `ssl.truststore.certificates`)
+    #[arg(long, value_name = "PEM", hide_env_values = true)]
+    pub ssl_truststore_certificates: Option<Secret>,
 
     /// Comma-separated PEM files with certificate revocation lists (CRLs) for client certificates
     ///
@@ -28,7 +54,7 @@ pub struct TlsConfig {
 
     /// Client certificate authentication (mutual TLS) on `SSL` listeners (Kafka: `ssl.client.auth`)
     ///
-    /// Requires `--ssl-truststore-location`. `SASL_SSL` listeners never request a client certificate.
+    /// Requires `--ssl-truststore-location`. It does not apply to `SASL_SSL` listeners.
     #[arg(long, default_value = "none", value_name = "MODE")]
     pub ssl_client_auth: ClientAuth,
 
@@ -66,12 +92,13 @@ pub enum TlsVersion {
 impl TlsConfig {
     /// `need`: which option asks for TLS, if one does.
     pub(super) fn check(&self, need: Option<String>) -> Result<(), Contradiction> {
-        if let Some(need) = need.filter(|_| self.ssl_keystore_location.is_empty()) {
+        if let Some(need) = need.filter(|_| self.ssl_keystore_location.is_empty() && self.ssl_keystore_key.is_none()) {
             let words = format!("{need} requires a TLS certificate; add --ssl-keystore-location FILE");
             return Err(Contradiction::new(words));
         }
         let asks = self.ssl_client_auth != ClientAuth::None;
-        Contradiction::unless(!asks || !self.ssl_truststore_location.is_empty(), || {
+        let has_truststore = !self.ssl_truststore_location.is_empty() || self.ssl_truststore_certificates.is_some();
+        Contradiction::unless(!asks || has_truststore, || {
             "--ssl-client-auth requires trusted CA certificates; add --ssl-truststore-location FILE".to_owned()
         })
     }

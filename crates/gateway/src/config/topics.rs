@@ -1,3 +1,5 @@
+use std::collections::BTreeMap;
+
 use clap::Args;
 use store::MAX_PARTITIONS;
 
@@ -25,6 +27,11 @@ pub struct TopicsConfig {
     /// The topic configuration `max.message.bytes` overrides it.
     #[arg(long, default_value_t = 1_048_588, value_name = "BYTES", value_parser = clap::value_parser!(i32).range(0..))]
     pub message_max_bytes: i32,
+
+    /// Defaults of topic configurations from a Kafka configuration, by topic-level name. They replace the stored ones
+    /// at startup; `None` keeps those.
+    #[arg(skip)]
+    pub defaults: Option<BTreeMap<String, String>>,
 
     #[command(flatten)]
     pub declared: DeclaredTopicsConfig,

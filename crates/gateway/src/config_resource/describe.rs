@@ -79,6 +79,8 @@ pub(crate) struct BrokerConfigs<'s> {
     own: Configs,
     /// Set on no broker in particular.
     cluster: Configs,
+    /// From the Kafka configuration of the gateway that started last.
+    startup: Configs,
     server: &'s ServerConfig,
     defaults: ServerConfig,
 }
@@ -87,19 +89,24 @@ impl<'s> BrokerConfigs<'s> {
     /// # Errors
     /// As every statement.
     pub(crate) async fn read(shared: &'s Shared) -> Result<Self, StoreError> {
-        let found = shared.store.catalog.configs(&[ConfigResource::Broker, ConfigResource::BrokerDefault]).await?;
-        let [own, cluster] = <[Configs; 2]>::try_from(found).unwrap_or_default();
-        Ok(Self { own, cluster, server: &shared.config, defaults: Config::defaults().server })
+        let resources = [ConfigResource::Broker, ConfigResource::BrokerDefault, ConfigResource::BrokerStatic];
+        let found = shared.store.catalog.configs(&resources).await?;
+        let [own, cluster, startup] = <[Configs; 3]>::try_from(found).unwrap_or_default();
+        Ok(Self { own, cluster, startup, server: &shared.config, defaults: Config::defaults().server })
     }
 
     /// All values of a configuration, under the name that it has on brokers.
     fn synonyms(&self, name: &'static str, def: &ConfigDef) -> Vec<Synonym> {
-        let dynamic = [(Source::DynamicBroker, &self.own), (Source::DynamicDefaultBroker, &self.cluster)];
-        let dynamic = dynamic.into_iter().filter_map(|(source, set)| Some((source, set.get(def.name)?.clone())));
+        let stored = [
+            (Source::DynamicBroker, &self.own),
+            (Source::DynamicDefaultBroker, &self.cluster),
+            (Source::StaticBroker, &self.startup),
+        ];
+        let stored = stored.into_iter().filter_map(|(source, set)| Some((source, set.get(def.name)?.clone())));
         let fixed = topic::static_default(def, self.server);
         let is_default = fixed == topic::static_default(def, &self.defaults);
         let fixed = (if is_default { Source::Default } else { Source::StaticBroker }, fixed);
-        dynamic.chain([fixed]).map(|(source, value)| Synonym { name, value, source }).collect()
+        stored.chain([fixed]).map(|(source, value)| Synonym { name, value, source }).collect()
     }
 }
 
@@ -175,6 +182,7 @@ mod tests {
         let brokers = BrokerConfigs {
             own: map(&[("max.message.bytes", "8")]),
             cluster: map(&[("max.message.bytes", "9"), ("flush.ms", "1")]),
+            startup: Configs::new(),
             server: &server,
             defaults: Config::defaults().server,
         };

@@ -128,7 +128,10 @@ impl Access {
         } else if is_look {
             return Ok(());
         } else if !peer.ip().to_canonical().is_loopback()
-            || shared.listeners.iter().any(|listener| shared.config.asks_who_clients_are(listener.protocol))
+            || shared
+                .listeners
+                .iter()
+                .any(|listener| shared.config.requires_authentication(&listener.name, listener.protocol))
         {
             let words = "write requests require authentication, which is disabled on the HTTP port; start the gateway \
                 with --http-security-protocol SASL_SSL";

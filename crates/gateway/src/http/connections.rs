@@ -57,7 +57,7 @@ pub(crate) async fn run(socket: TcpListener, shared: Arc<Shared>) {
 }
 
 async fn serve(stream: TcpStream, peer: SocketAddr, router: Router, shared: &Shared) {
-    let Some(tls) = shared.tls.as_ref().filter(|_| shared.config.http_security_protocol.has_tls()) else {
+    let Some(tls) = shared.tls.of_http().filter(|_| shared.config.http_security_protocol.has_tls()) else {
         return answer(stream, router, &shared.shutdown).await;
     };
     match Box::pin(tls.accept(stream, false)).await {

@@ -123,13 +123,14 @@ impl Accepting {
 /// Makes the connection safe, where the listener does that, and serves the client.
 async fn serve(stream: TcpStream, session: Session, shared: Arc<Shared>) {
     let protocol = session.listener.protocol;
-    let Some(tls) = shared.tls.as_ref().filter(|_| protocol.has_tls()) else {
+    let tls = shared.tls.of_listener(&session.listener.name, protocol.has_sasl());
+    let Some((tls, requests_certificate)) = tls.filter(|_| protocol.has_tls()) else {
         let (input, output) = stream.into_split();
         return Box::pin(connection::serve(input, output, session, shared)).await;
     };
     // A handshake needs far more memory than the connection after it.
     let accepted = tokio::select! {
-        accepted = Box::pin(tls.accept(stream, !protocol.has_sasl())) => accepted,
+        accepted = Box::pin(tls.accept(stream, requests_certificate)) => accepted,
         () = shared.shutdown.draining() => return,
     };
     match accepted {

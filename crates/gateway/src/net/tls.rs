@@ -2,10 +2,13 @@
 //!
 //! The files are read again while the gateway runs, and what is wrong with them then leaves in place what was there.
 
+mod by_listener;
 mod distinguished_name;
+mod stores;
+mod version1;
 
 use std::{
-    fs, io,
+    io,
     path::PathBuf,
     sync::{
         Arc, PoisonError, RwLock,
@@ -17,15 +20,17 @@ use std::{
 use rustls::{
     AlertDescription, RootCertStore, ServerConfig, SupportedProtocolVersion,
     crypto::{CryptoProvider, ring},
-    pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer, pem::PemObject},
-    server::WebPkiClientVerifier,
+    pki_types::{CertificateDer, CertificateRevocationListDer, PrivatePkcs8KeyDer, pem::PemObject},
+    server::{WebPkiClientVerifier, danger::ClientCertVerifier},
+    sign::{CertifiedKey, SingleCertAndKey},
     version::{TLS12, TLS13},
 };
 use tokio::{net::TcpStream, time::timeout};
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
 use tracing::{info, warn};
 
-use self::distinguished_name::subject;
+pub(crate) use self::by_listener::TlsByListener;
+use self::{distinguished_name::subject, stores::Stores};
 use crate::config::{ClientAuth, TlsConfig, TlsVersion};
 
 /// Until a client has made the connection safe, or is gone.
@@ -42,6 +47,8 @@ pub enum TlsError {
     TrustStore(String),
     #[error("--ssl-crl-location: {0}")]
     Crl(String),
+    #[error("listener {0}: {1}")]
+    Listener(String, Box<TlsError>),
 }
 
 /// Certificates and how they are used.
@@ -54,7 +61,7 @@ pub(crate) struct Tls {
 }
 
 struct Present {
-    files: Files,
+    files: Stores,
     /// For listeners on which clients are who their certificate says.
     by_certificate: TlsAcceptor,
     /// For those with SASL.
@@ -67,19 +74,11 @@ impl std::fmt::Debug for Present {
     }
 }
 
-/// The contents, with a private key among them.
-#[derive(PartialEq, Eq)]
-struct Files {
-    key_store: Vec<u8>,
-    trust_store: Vec<u8>,
-    revoked: Vec<u8>,
-}
-
 impl Tls {
     /// # Errors
     /// Files that are missing, or lack something.
     pub(crate) fn new(config: TlsConfig) -> Result<Self, TlsError> {
-        let present = RwLock::new(Arc::new(Present::new(&config, Files::read(&config)?)?));
+        let present = RwLock::new(Arc::new(Present::new(&config, Stores::read(&config)?)?));
         Ok(Self { config, present, is_troubled: AtomicBool::new(false) })
     }
 
@@ -98,7 +97,7 @@ impl Tls {
 
     /// `true`: there were new ones.
     fn read_again(&self) -> Result<bool, TlsError> {
-        let files = Files::read(&self.config)?;
+        let files = Stores::read(&self.config)?;
         if self.present().files == files {
             return Ok(false);
         }
@@ -158,60 +157,40 @@ fn told(error: &io::Error) -> String {
     }
 }
 
-impl Files {
-    fn read(config: &TlsConfig) -> Result<Self, TlsError> {
-        let together = |paths: &[PathBuf]| {
-            let mut contents = Vec::new();
-            for path in paths {
-                let file = fs::read(path).map_err(|error| TlsError::File { path: path.clone(), error })?;
-                contents.extend(file);
-                contents.push(b'\n');
-            }
-            Ok(contents)
-        };
-        Ok(Self {
-            key_store: together(&config.ssl_keystore_location)?,
-            trust_store: together(&config.ssl_truststore_location)?,
-            revoked: together(&config.ssl_crl_location)?,
-        })
-    }
-}
-
 impl Present {
-    fn new(config: &TlsConfig, files: Files) -> Result<Self, TlsError> {
+    fn new(config: &TlsConfig, files: Stores) -> Result<Self, TlsError> {
         let paths: Vec<_> = config.ssl_keystore_location.iter().map(|path| path.to_string_lossy()).collect();
-        let lacks = |what: &dyn std::fmt::Display| TlsError::KeyStore(format!("{}: {what}", paths.join(",")));
-        let certificates = certificates(&files.key_store).map_err(|error| lacks(&error))?;
-        if certificates.is_empty() {
-            return Err(lacks(&"no certificate found in PEM format (JKS and PKCS #12 are not supported)"));
-        }
-        let key = PrivateKeyDer::from_pem_slice(&files.key_store).map_err(|error| {
-            lacks(&format_args!("no unencrypted private key found in PEM format ({error}); pass CERT_FILE,KEY_FILE"))
-        })?;
+        let source = if paths.is_empty() { "PEM text of --ssl-keystore-key".to_owned() } else { paths.join(",") };
+        let invalid = |reason: String| TlsError::KeyStore(format!("{source}: {reason}"));
         let provider = Arc::new(ring::default_provider());
+        let key = Arc::new(SingleCertAndKey::from(certified_key(&files, config, &provider).map_err(invalid)?));
         let versions: Vec<&SupportedProtocolVersion> = config.ssl_enabled_protocols.iter().map(version).collect();
-        let builder = || {
-            let builder = ServerConfig::builder_with_provider(Arc::clone(&provider));
-            builder.with_protocol_versions(&versions).map_err(|error| lacks(&error))
+        let acceptor = |verifier| {
+            let builder = ServerConfig::builder_with_provider(Arc::clone(&provider)).with_protocol_versions(&versions);
+            let builder = builder.map_err(|error| invalid(error.to_string()))?.with_client_cert_verifier(verifier);
+            Ok::<_, TlsError>(TlsAcceptor::from(Arc::new(builder.with_cert_resolver(key.clone()))))
         };
-        let plain = builder()?.with_no_client_auth().with_single_cert(certificates.clone(), key.clone_key());
-        let plain = plain.map_err(|error| match error {
-            rustls::Error::InconsistentKeys(_) => {
-                lacks(&"the private key does not match the first certificate; check the key file and the chain order")
-            }
-            error => lacks(&error),
-        })?;
-        let plain = TlsAcceptor::from(Arc::new(plain));
+        let plain = acceptor(WebPkiClientVerifier::no_client_auth())?;
         let by_certificate = match config.ssl_client_auth {
             ClientAuth::None => plain.clone(),
-            ClientAuth::Requested | ClientAuth::Required => {
-                let verifier = verifier(&files, config, &provider)?;
-                let asking = builder()?.with_client_cert_verifier(verifier).with_single_cert(certificates, key);
-                TlsAcceptor::from(Arc::new(asking.map_err(|error| lacks(&error))?))
-            }
+            ClientAuth::Requested | ClientAuth::Required => acceptor(verifier(&files, config, &provider)?)?,
         };
         Ok(Self { files, by_certificate, plain })
     }
+}
+
+fn certified_key(files: &Stores, config: &TlsConfig, provider: &CryptoProvider) -> Result<CertifiedKey, String> {
+    let identity = files.identity(config)?;
+    let certificate = identity.chain.first().ok_or("the private key has no certificate")?;
+    if !version1::key_matches(&identity.key, certificate).map_err(|error| error.to_string())? {
+        return Err(
+            "the private key does not match the first certificate; check the key file and the chain order".to_owned()
+        );
+    }
+    let key = provider.key_provider.load_private_key(PrivatePkcs8KeyDer::from(identity.key).into());
+    let key =
+        key.map_err(|_| "unsupported private key; use RSA (2048 to 4096 bits), ECDSA (P-256, P-384) or Ed25519")?;
+    Ok(CertifiedKey::new(identity.chain.into_iter().map(CertificateDer::from).collect(), key))
 }
 
 fn version(version: &TlsVersion) -> &'static SupportedProtocolVersion {
@@ -221,21 +200,17 @@ fn version(version: &TlsVersion) -> &'static SupportedProtocolVersion {
     }
 }
 
-fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, rustls::pki_types::pem::Error> {
-    CertificateDer::pem_slice_iter(pem).collect()
-}
-
 fn verifier(
-    files: &Files,
+    files: &Stores,
     config: &TlsConfig,
     provider: &Arc<CryptoProvider>,
-) -> Result<Arc<dyn rustls::server::danger::ClientCertVerifier>, TlsError> {
+) -> Result<Arc<dyn ClientCertVerifier>, TlsError> {
     let lacks = |what: &dyn std::fmt::Display| TlsError::TrustStore(what.to_string());
-    let mut roots = RootCertStore::empty();
-    for certificate in certificates(&files.trust_store).map_err(|error| lacks(&error))? {
-        roots.add(certificate).map_err(|error| lacks(&error))?;
+    let (trusted, mut roots) = (files.trusted(config)?, RootCertStore::empty());
+    for certificate in &trusted {
+        roots.add(certificate.as_slice().into()).map_err(|error| lacks(&error))?;
     }
-    let revoked = CertificateRevocationListDer::pem_slice_iter(&files.revoked).collect::<Result<Vec<_>, _>>();
+    let revoked = CertificateRevocationListDer::pem_slice_iter(&files.revocation_lists).collect::<Result<Vec<_>, _>>();
     let revoked = revoked.map_err(|error| TlsError::Crl(error.to_string()))?;
     if revoked.len() < config.ssl_crl_location.len() {
         return Err(TlsError::Crl("each file must contain a certificate revocation list in PEM format".to_owned()));
@@ -246,5 +221,11 @@ fn verifier(
         .allow_unknown_revocation_status();
     let verifier =
         if config.ssl_client_auth == ClientAuth::Requested { verifier.allow_unauthenticated() } else { verifier };
-    verifier.build().map_err(|error| lacks(&error))
+    let verifier = verifier.build().map_err(|error| lacks(&error))?;
+    // Only rustls checks the revocation lists, so with them, version 1 certificates are rejected.
+    if !config.ssl_crl_location.is_empty() {
+        return Ok(verifier);
+    }
+    let verifier = version1::Verifier::new(verifier, &trusted, provider.signature_verification_algorithms);
+    Ok(Arc::new(verifier.map_err(|error| lacks(&error))?))
 }

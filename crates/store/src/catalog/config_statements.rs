@@ -14,7 +14,7 @@ statements! {
     /// → configs of each subscription.
     client_metrics: "SELECT configs FROM {kafka_config} WHERE resource_type = 'client-metrics'";
 
-    /// One change at a time, because defaults of topics are in two rows and topics that are made go by them.
+    /// One change at a time, because defaults of topics are in several rows and topics that are made go by them.
     lock_configs: "LOCK TABLE {kafka_config} IN SHARE ROW EXCLUSIVE MODE";
 
     /// ($1 type, $2 name, $3 configs).

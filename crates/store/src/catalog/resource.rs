@@ -23,6 +23,8 @@ pub enum ConfigResource<'a> {
     Broker,
     /// All brokers, as long as nothing is set on one: the cluster-wide default.
     BrokerDefault,
+    /// Defaults of topic configurations from the gateways' startup settings, which the two above override.
+    BrokerStatic,
     /// By its id.
     Group(&'a str),
     /// A subscription to metrics of clients, by its name (KIP-714).
@@ -42,6 +44,7 @@ impl ConfigResource<'_> {
         match self {
             Self::Broker => ("broker", Cow::Borrowed("")),
             Self::BrokerDefault => ("broker-default", Cow::Borrowed("")),
+            Self::BrokerStatic => ("broker-static", Cow::Borrowed("")),
             Self::Group(id) => (GROUP, encoding.stored(id)),
             Self::ClientMetrics(name) => (CLIENT_METRICS, encoding.stored(name)),
         }

@@ -77,6 +77,9 @@ statements! {
     /// → cluster_id.
     cluster_id: "SELECT cluster_id FROM {kafka_cluster}";
 
+    /// ($1 cluster ID). The leader epoch is 0 until the first gateway registers.
+    initialize_cluster_id: "UPDATE {kafka_cluster} SET cluster_id = $1 WHERE leader_epoch = 0 AND cluster_id <> $1";
+
     /// → producer_id.
     next_producer_id: "SELECT {kafka_new_producer_id}() AS producer_id";
 }

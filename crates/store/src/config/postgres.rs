@@ -10,7 +10,7 @@ use crate::schema::{PartitionInterval, SchemaProfile};
 pub struct PostgresConfig {
     /// PostgreSQL connection string, such as `postgres://USER:PASSWORD@HOST:PORT/DATABASE`
     ///
-    /// Required, except by `dev`. Accepts libpq parameters (such as `?sslmode=verify-full`), `keyword=value` strings
+    /// Required, except by `dev` and `standalone`. Accepts libpq parameters (such as `?sslmode=verify-full`), `keyword=value` strings
     /// and `PG*` variables. With multiple hosts (`HOST1:PORT,HOST2:PORT`), the gateway connects to the primary and
     /// follows a failover.
     ///

@@ -29,6 +29,18 @@ impl Security {
         Ok(asks_for_it)
     }
 
+    /// Sets the password of the role that the gateway connects as. Only its SCRAM verifier is sent to the server.
+    ///
+    /// # Errors
+    /// As every statement.
+    pub async fn set_own_password(&self, password: &str) -> Result<(), StoreError> {
+        // ALTER ROLE takes no parameters. A verifier contains no quotes or backslashes.
+        let verifier = postgres_protocol::password::scram_sha_256(password.as_bytes());
+        let statement = sqlx::AssertSqlSafe(format!("ALTER ROLE CURRENT_USER PASSWORD '{verifier}'"));
+        sqlx::raw_sql(statement).execute(&mut *self.db.acquire_for_coordination().await?).await?;
+        Ok(())
+    }
+
     /// Whether the gateway can do something as this role.
     ///
     /// # Errors

@@ -1,0 +1,41 @@
+//! Stores the startup settings that apply to all gateways of a database.
+
+use std::{collections::BTreeMap, convert::Infallible, num::NonZeroU32};
+
+use store::{ConfigResource, ScramChange, Store, StoreError};
+use tracing::{info, warn};
+
+use crate::{
+    authentication::{DEFAULT_ITERATIONS, ScramMechanism},
+    config::{ScramUser, ServerConfig},
+};
+
+pub(super) async fn store(config: &ServerConfig, store: &Store) -> Result<(), StoreError> {
+    if let Some(configured) = &config.cluster_id {
+        let stored = store.cluster.initialize_cluster_id(configured).await?;
+        if stored != *configured {
+            warn!(configured, stored, "the database already has another cluster ID; keeping the stored ID");
+        }
+    }
+    if let Some(defaults) = &config.topics.defaults {
+        store_topic_defaults(defaults, store).await?;
+    }
+    let iterations = NonZeroU32::new(DEFAULT_ITERATIONS).unwrap_or(NonZeroU32::MIN);
+    let change = |user: &ScramUser| {
+        let mechanism = ScramMechanism::named(user.mechanism.name());
+        let credential = Some(mechanism.credential(user.password.expose(), iterations));
+        ScramChange { user: user.name.clone(), mechanism: mechanism.name(), credential }
+    };
+    let changes: Vec<ScramChange> = config.sasl.add_scram.iter().map(change).collect();
+    if changes.is_empty() { Ok(()) } else { store.security.change_scram_credentials(&changes).await }
+}
+
+async fn store_topic_defaults(defaults: &BTreeMap<String, String>, store: &Store) -> Result<(), StoreError> {
+    let previous = store.catalog.configs(&[ConfigResource::BrokerStatic]).await?.pop().unwrap_or_default();
+    if previous != *defaults {
+        let replace = |_: &_| Ok::<_, Infallible>(defaults.clone());
+        let Ok(()) = store.catalog.alter_configs(ConfigResource::BrokerStatic, replace).await?;
+        info!(?previous, ?defaults, "stored the topic defaults of the Kafka configuration");
+    }
+    Ok(())
+}
