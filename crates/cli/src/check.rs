@@ -26,7 +26,6 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
         format!("tables      {}.{}_*", postgres.schema, postgres.table_prefix),
     ];
     lines.extend(of_listeners(&server)?);
-    lines.extend(server.sasl.oauth_bearer_warning().map(warning_line));
     lines.extend(server.warnings().iter().map(warning_line));
     lines.extend(of_schema(&status));
     let warnings = store.schema.server_warnings().await;
@@ -95,7 +94,8 @@ async fn check_sequences(store: &Store, status: &mut SchemaStatus) -> Result<(),
 fn of_listeners(server: &ServerConfig) -> Result<Vec<String>, Failure> {
     let listeners = server.listeners().map_err(Failure::refused)?;
     let line = |listener: &ListenerConfig| {
-        let is_open = !listener.listen.ip().is_loopback() && !server.asks_who_clients_are(listener.protocol);
+        let is_open = !listener.listen.resolve().is_ok_and(|address| address.ip().is_loopback())
+            && !server.requires_authentication(&listener.name, listener.protocol);
         let warning = if is_open { ", accepts unauthenticated remote clients: see docs/security.md" } else { "" };
         format!("listener    {}://{}{warning}", listener.name, listener.listen)
     };

@@ -13,7 +13,7 @@ use gateway::Handle;
 use local_postgres::{Error, LocalPostgres, Settings};
 use tokio::runtime::Runtime;
 
-use crate::{failure::Failure, serve, settings::DevOptions};
+use crate::{failure::Failure, serve, settings::DevOptions, signals::Signals};
 
 const DEFAULT_DATA_DIR: &str = ".dev/data";
 
@@ -26,10 +26,13 @@ pub(crate) fn run(runtime: &Runtime, options: DevOptions) -> Result<(), Failure>
     let mut config = options.config;
     config.store.postgres.database_url = Some(postgres.url());
     let tables = format!("{}.{}", config.store.postgres.schema, config.store.postgres.table_prefix);
-    let served = runtime.block_on(serve::run_and_tell(config, |handle| {
-        say_what_is_there(handle, &postgres, is_new);
-        say_what_to_try(handle, &data_dir, &tables);
-    }));
+    let served = runtime.block_on(async {
+        let started = async |handle: &Handle| {
+            say_what_is_there(handle, &postgres, is_new);
+            say_what_to_try(handle, &data_dir, &tables);
+        };
+        serve::run_with(config, &mut Signals::new()?, started).await
+    });
     drop(postgres);
     served
 }
@@ -74,7 +77,7 @@ fn link(from: &Path, to: &Path) -> io::Result<()> {
 }
 
 /// For `psql "$(cat .dev/data/url)"`. It holds a password, so nobody else may read it.
-fn write_url(path: &Path, url: &str) -> Result<(), Failure> {
+pub(crate) fn write_url(path: &Path, url: &str) -> Result<(), Failure> {
     let written =
         OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path).and_then(|mut file| {
             file.set_permissions(Permissions::from_mode(0o600))?;

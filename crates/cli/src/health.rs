@@ -6,7 +6,10 @@ use std::{
 };
 
 use clap::Args;
-use gateway::{config::SecurityProtocol, local_client};
+use gateway::{
+    config::{ListenAddress, SecurityProtocol},
+    local_client,
+};
 use tokio::task::spawn_blocking;
 
 use crate::failure::Failure;
@@ -18,7 +21,7 @@ const PATIENCE: Duration = Duration::from_secs(3);
 #[derive(Debug, Args)]
 pub(crate) struct HealthOptions {
     /// HTTP address of the gateway to check; `0.0.0.0` and `[::]` mean the loopback address
-    #[arg(long, default_value = "127.0.0.1:9644", value_name = "IP:PORT")]
+    #[arg(long, default_value = "127.0.0.1:9644", value_name = "HOST:PORT", value_parser = ListenAddress::parse_resolved)]
     http_listen: SocketAddr,
 
     /// Security protocol of the gateway's HTTP server; its certificate is not verified

@@ -8,6 +8,7 @@ mod environment;
 mod failure;
 mod health;
 mod jdbc_url;
+mod kafka_config;
 mod lag;
 mod logging;
 mod maintain;
@@ -18,7 +19,9 @@ mod serve;
 mod service_links;
 mod service_manager;
 mod settings;
+mod shell_support;
 mod signals;
+mod standalone;
 mod table;
 mod top;
 mod topics;
@@ -29,6 +32,7 @@ mod users;
 use std::process::ExitCode;
 
 use failure::Failure;
+use kafka_config::KafkaConfig;
 use settings::{Cli, Command};
 use traces::Traces;
 
@@ -39,7 +43,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     match settings::from_process().and_then(run) {
-        Ok(()) => ExitCode::SUCCESS,
+        Ok(code) => ExitCode::from(code),
         Err(failure) => {
             eprintln!("pgqueue-gateway: {}", failure.message);
             ExitCode::from(failure.code)
@@ -47,36 +51,46 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(cli: Cli) -> Result<(), Failure> {
+/// Returns the exit code.
+fn run(cli: Cli) -> Result<u8, Failure> {
+    if matches!(cli.command, Command::Standalone(_))
+        && let Some(code) = standalone::run_if_pid_1()?
+    {
+        return Ok(code);
+    }
     let traces = match cli.command {
-        Command::Serve(_) | Command::Dev(_) | Command::Maintain(_) => Traces::configured()?,
+        Command::Serve(_) | Command::Standalone(_) | Command::Dev(_) | Command::Maintain(_) => Traces::configured()?,
         _ => None,
     };
     logging::start(cli.log_format, &cli.log, traces.as_ref())?;
-    let done = run_command(cli.command);
+    cli.kafka.log();
+    let done = run_command(cli.command, cli.kafka);
     if let Some(traces) = traces {
         traces.finish();
     }
-    done
+    done.map(|()| 0)
 }
 
-fn run_command(command: Command) -> Result<(), Failure> {
+fn run_command(command: Command, kafka: KafkaConfig) -> Result<(), Failure> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
         .map_err(|error| Failure::failed(format!("cannot start the runtime: {error}")))?;
     match command {
-        Command::Serve(config) => runtime.block_on(serve::run(config)),
+        Command::Serve(options) => runtime.block_on(serve::run(options.config)),
+        Command::Standalone(options) => runtime.block_on(Box::pin(standalone::run(*options, kafka))),
         Command::Dev(options) => dev::run(&runtime, options),
         Command::Migrate(database) => runtime.block_on(migrate::run(database)),
         Command::Maintain(options) => runtime.block_on(maintain::run(options)),
         Command::Convert(options) => runtime.block_on(convert::run(options)),
-        Command::Check(options) => runtime.block_on(check::run(*options)),
+        Command::Check(options) => runtime.block_on(check::run(options.config)),
         Command::Topics(options) => runtime.block_on(topics::run(options)),
         Command::Lag(options) => runtime.block_on(lag::run(options)),
         Command::Top(database) => runtime.block_on(top::run(database)),
         Command::Users(options) => runtime.block_on(users::run(options)),
         Command::Health(options) => runtime.block_on(health::run(options)),
+        Command::Completions { shell } => shell_support::print_completions(shell),
+        Command::ManPages { dir } => shell_support::write_man_pages(&dir),
         Command::ApiTable => output::print_text(&gateway::api::markdown_table()),
         Command::ConfigTable => output::print_text(&gateway::config_table()),
         Command::OptionTable => output::print_text(&reference::option_table()),

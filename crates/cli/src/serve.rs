@@ -7,20 +7,26 @@ use tracing::info;
 use crate::{failure::Failure, service_manager, signals::Signals};
 
 pub(crate) async fn run(config: Config) -> Result<(), Failure> {
-    run_and_tell(config, |_| {}).await
+    run_with(config, &mut Signals::new()?, async |_| {}).await
 }
 
-/// Serves, and calls `tell` once the gateway listens. A signal that comes before ends the start; one
+/// Serves, and runs `started` once the gateway listens. A signal that comes before ends the start; one
 /// that comes later drains the gateway; a second one ends at once.
-pub(crate) async fn run_and_tell(config: Config, tell: impl FnOnce(&Handle)) -> Result<(), Failure> {
-    let mut signals = Signals::new()?;
+pub(crate) async fn run_with(
+    config: Config,
+    signals: &mut Signals,
+    started: impl AsyncFnOnce(&Handle),
+) -> Result<(), Failure> {
     let handle = tokio::select! {
         started = Gateway::start(config) => started.map_err(failure)?,
         _ = signals.next() => return Ok(()),
     };
-    tell(&handle);
     service_manager::notify("READY=1");
-    let signal = signals.next().await;
+    let signal = tokio::select! {
+        biased;
+        () = started(&handle) => signals.next().await,
+        signal = signals.next() => signal,
+    };
     service_manager::notify("STOPPING=1");
     info!(signal, "shutting down; waiting for in-flight requests");
     tokio::select! {

@@ -1,11 +1,11 @@
 //! Flags, environment, and what is refused at start.
 //!
-//! In order of precedence: flag, `PGQUEUE_GATEWAY_…` variable, DataHub's own variable
-//! ([`crate::datahub`]), default.
+//! In order of precedence: flag, `PGQUEUE_GATEWAY_…` variable, Kafka setting ([`crate::kafka_config`]), DataHub's own
+//! variable ([`crate::datahub`]), default.
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::{collections::BTreeMap, ffi::OsString, path::PathBuf};
 
-use clap::{Arg, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use gateway::{DEFAULT_ITERATIONS, ITERATIONS, config::Config};
 use store::PostgresConfig;
 
@@ -14,8 +14,10 @@ use crate::{
     datahub, environment,
     failure::Failure,
     health::HealthOptions,
+    kafka_config::{self, Defaults, KafkaConfig, Options, Sources},
     logging::{self, LogFormat},
     maintain::MaintainOptions,
+    standalone::StandaloneOptions,
 };
 
 pub(crate) const EXIT_CODES: &str = "\
@@ -33,8 +35,8 @@ Environment:
   _TABLE_PREFIX, _DATASOURCE_URL, _DATASOURCE_USERNAME, _DATASOURCE_PASSWORD, _MIN_CONNECTIONS,
   _MAX_CONNECTIONS, _TOPIC_DEFAULT_PARTITION_COUNT and _PAYLOAD_COMPRESSION.
 
-  Set OTEL_EXPORTER_OTLP_ENDPOINT to export OpenTelemetry traces (http/protobuf) from `serve`, `dev`
-  and `maintain`.";
+  Set OTEL_EXPORTER_OTLP_ENDPOINT to export OpenTelemetry traces (http/protobuf) from `serve`,
+  `standalone`, `dev` and `maintain`.";
 
 /// A Kafka-compatible server that stores records in PostgreSQL, in DataHub's pgQueue tables.
 #[derive(Debug, Parser)]
@@ -53,12 +55,21 @@ pub(crate) struct Cli {
     #[arg(long, global = true, help_heading = "Logging", default_value = "info,sqlx=error", value_name = "FILTER",
           value_parser = logging::checked_filter)]
     pub(crate) log: String,
+
+    /// Empty unless the subcommand reads a Kafka configuration.
+    #[arg(skip)]
+    pub(crate) kafka: KafkaConfig,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Run the gateway on an existing PostgreSQL database
-    Serve(Config),
+    Serve(ServeOptions),
+    /// Run like a Kafka broker, from `server.properties` and the `KAFKA_*` variables of Kafka's images
+    ///
+    /// Without a database URL, it runs its own PostgreSQL server. Gateway flags and `PGQUEUE_GATEWAY_*` variables take
+    /// precedence over Kafka's settings.
+    Standalone(Box<StandaloneOptions>),
     /// Run the gateway with a private PostgreSQL server for development
     Dev(DevOptions),
     /// Create or upgrade the schema and exit
@@ -73,7 +84,7 @@ pub(crate) enum Command {
     /// Validate the options and check that the database is ready for `serve`
     ///
     /// Accepts the same options as `serve` and does not change the database.
-    Check(Box<Config>),
+    Check(Box<ServeOptions>),
     /// List topics with their size, retention and number of consumer groups
     Topics(TopicsOptions),
     /// Show consumer lag per partition, in records and in time
@@ -88,6 +99,17 @@ pub(crate) enum Command {
     Users(UsersOptions),
     /// Check whether a running gateway is ready, for container health checks
     Health(HealthOptions),
+    /// Print a shell completion script
+    Completions {
+        /// Shell for which to print the script
+        shell: clap_complete::Shell,
+    },
+    /// Write the man pages
+    #[command(hide = true)]
+    ManPages {
+        /// Directory for the pages
+        dir: PathBuf,
+    },
     /// Print the supported Kafka APIs as Markdown
     #[command(hide = true)]
     ApiTable,
@@ -103,6 +125,19 @@ pub(crate) enum Command {
     /// Print the Prometheus metrics as Markdown
     #[command(hide = true)]
     MetricTable,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ServeOptions {
+    /// Kafka broker configuration file, such as `server.properties`
+    ///
+    /// Flags and `PGQUEUE_GATEWAY_*` variables take precedence over it. With a file, `listeners` and `num.partitions`
+    /// have Kafka's defaults.
+    #[arg(long = "config", value_name = "FILE")]
+    pub(crate) properties: Option<PathBuf>,
+
+    #[command(flatten)]
+    pub(crate) config: Config,
 }
 
 #[derive(Debug, Args)]
@@ -166,35 +201,79 @@ pub(crate) fn from_process() -> Result<Cli, Failure> {
     let variables: BTreeMap<String, String> = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
         .collect();
-    let command = command(&variables)?;
-    let cli = command.try_get_matches().and_then(|matches| Cli::from_arg_matches(&matches));
-    let cli = cli.unwrap_or_else(|error| error.exit());
+    parse(&std::env::args_os().collect::<Vec<_>>(), &variables, |error| error.exit())
+}
+
+/// `usage_error` handles clap's errors, which include requests for help.
+pub(crate) fn parse(
+    arguments: &[OsString],
+    variables: &BTreeMap<String, String>,
+    usage_error: fn(clap::Error) -> Failure,
+) -> Result<Cli, Failure> {
+    let command = environment::with_variables(Cli::command());
+    environment::refuse_unknown(&command, variables)?;
+    let datahub = datahub::defaults(variables).map_err(Failure::refused)?;
+    let datahub: Defaults = datahub.into_iter().map(|(id, value)| (id.to_owned(), value)).collect();
+    let matches_with = |defaults: &Defaults| with_defaults(command.clone(), defaults).try_get_matches_from(arguments);
+    let matches = matches_with(&datahub).map_err(usage_error)?;
+    let mut cli = Cli::from_arg_matches(&matches).map_err(usage_error)?;
+    if let Some((sources, config)) = kafka_sources(&mut cli.command, variables) {
+        let parse_config = |defaults: &Defaults| {
+            let config = matches_with(defaults).and_then(|matches| Config::from_arg_matches(subcommand(&matches)));
+            config.map_err(|error| error.to_string())
+        };
+        let options = Options::new(subcommand(&matches), datahub);
+        (*config, cli.kafka) = kafka_config::load(&sources, &options, &parse_config).map_err(Failure::refused)?;
+    }
     check(&cli)?;
     Ok(cli)
 }
 
-/// The command line, with an environment variable for each flag and DataHub's variables as defaults.
-fn command(variables: &BTreeMap<String, String>) -> Result<clap::Command, Failure> {
-    let command = environment::with_variables(Cli::command());
-    environment::refuse_unknown(&command, variables)?;
-    let defaults = datahub::defaults(variables).map_err(Failure::refused)?;
+fn with_defaults(command: clap::Command, defaults: &Defaults) -> clap::Command {
     let with_default = |arg: Arg| match defaults.get(arg.get_id().as_str()) {
         Some(value) => arg.default_value(value.clone()),
         None => arg,
     };
-    Ok(command.mut_subcommands(|sub| sub.mut_args(with_default)))
+    command.mut_subcommands(|sub| sub.mut_args(with_default))
+}
+
+fn subcommand(matches: &ArgMatches) -> &ArgMatches {
+    matches.subcommand().map_or(matches, |(_, matches)| matches)
+}
+
+/// Where the subcommand's Kafka configuration comes from, if it has one, and the options that it applies to.
+fn kafka_sources<'c>(
+    command: &'c mut Command,
+    variables: &'c BTreeMap<String, String>,
+) -> Option<(Sources<'c>, &'c mut Config)> {
+    let options = match command {
+        Command::Standalone(options) => {
+            let (file, overrides) = (options.properties.as_deref(), &options.overrides[..]);
+            return Some((Sources { file, overrides, variables, is_standalone: true }, &mut options.config));
+        }
+        Command::Serve(options) => options,
+        Command::Check(options) => options,
+        _ => return None,
+    };
+    let file = Some(options.properties.as_deref()?);
+    Some((Sources { file, overrides: &[], variables, is_standalone: false }, &mut options.config))
 }
 
 fn check(cli: &Cli) -> Result<(), Failure> {
     match &cli.command {
-        Command::Serve(config) => config.check().map_err(Failure::refused),
-        Command::Check(config) => config.check().map_err(Failure::refused),
+        Command::Serve(_) | Command::Check(_) if cli.kafka.is_controller_only => Err(Failure::refused(
+            "--config sets process.roles=controller, and the gateway needs no controller; use a broker's configuration",
+        )),
+        Command::Serve(options) => options.config.check().map_err(Failure::refused),
+        Command::Check(options) => options.config.check().map_err(Failure::refused),
         Command::Dev(options) if options.config.store.postgres.database_url.is_some() => Err(Failure::refused(
             "`dev` starts its own PostgreSQL server and does not accept a database URL; use `serve`, or unset \
              --database-url, PGQUEUE_GATEWAY_DATABASE_URL and DATAHUB_PGQUEUE_DATASOURCE_URL",
         )),
         Command::Dev(options) => options.config.check().map_err(Failure::refused),
-        Command::Migrate(_)
+        // Loading its Kafka configuration has checked the options.
+        Command::Standalone(_)
+        | Command::Migrate(_)
         | Command::Maintain(_)
         | Command::Convert(_)
         | Command::Topics(_)
@@ -202,6 +281,8 @@ fn check(cli: &Cli) -> Result<(), Failure> {
         | Command::Top(_)
         | Command::Users(_)
         | Command::Health(_)
+        | Command::Completions { .. }
+        | Command::ManPages { .. }
         | Command::ApiTable
         | Command::ConfigTable
         | Command::OptionTable
@@ -211,22 +292,18 @@ fn check(cli: &Cli) -> Result<(), Failure> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
 
-    fn parse(arguments: &[&str], environment: &[(&str, &str)]) -> Result<Cli, String> {
+    pub(crate) fn parse(arguments: &[&str], environment: &[(&str, &str)]) -> Result<Cli, String> {
         let environment = environment.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-        let command = command(&environment).map_err(|failure| failure.message)?;
-        let arguments = std::iter::once("pgqueue-gateway").chain(arguments.iter().copied());
-        let matches = command.try_get_matches_from(arguments).map_err(|error| error.to_string())?;
-        let cli = Cli::from_arg_matches(&matches).map_err(|error| error.to_string())?;
-        check(&cli).map_err(|failure| failure.message)?;
-        Ok(cli)
+        let arguments: Vec<OsString> = ["pgqueue-gateway"].iter().chain(arguments).map(OsString::from).collect();
+        super::parse(&arguments, &environment, Failure::refused).map_err(|failure| failure.message)
     }
 
     fn serve(arguments: &[&str], environment: &[(&str, &str)]) -> Config {
         match parse(&[&["serve"], arguments].concat(), environment).unwrap().command {
-            Command::Serve(config) => config,
+            Command::Serve(options) => options.config,
             other => panic!("{other:?}"),
         }
     }

@@ -9,7 +9,7 @@ pub enum Error {
     /// No server programs of a usable version on this machine.
     #[error(
         "PostgreSQL {minimum} or later was not found (searched {searched} for initdb, pg_ctl and postgres); install \
-         it (Debian and Ubuntu: apt-get install postgresql) or use an existing server with pgqueue-gateway serve \
+         it (Debian and Ubuntu: apt-get install postgresql; macOS: brew install postgresql@18) or use an existing server with pgqueue-gateway serve \
          --database-url"
     )]
     Missing {
@@ -44,6 +44,31 @@ pub enum Error {
         .0.display()
     )]
     InUse(PathBuf),
+
+    /// No installed server can open the data.
+    #[error(
+        "{dir} contains data of PostgreSQL {stored}, but the installed version is {installed}. Nothing was changed. To \
+         upgrade:\n  \
+         1. Start the previous image or PostgreSQL {stored} again, stop the clients, and run: pg_dump -Fc -n queue -f \
+         queue.dump \"$(cat {dir}/url)\"\n  \
+         2. Stop it and move {dir} away.\n  \
+         3. Start this version once with --schema unused, and run: pg_restore -d \"$(cat {dir}/url)\" queue.dump\n  \
+         4. Restart without that option.\n\
+         pg_upgrade on {dir}/data also works. See docs/standalone.md#upgrading-postgresql",
+        dir = dir.display()
+    )]
+    OtherVersion {
+        /// The server's directory.
+        dir: PathBuf,
+        /// The contents of `PG_VERSION`.
+        stored: String,
+        /// The major version that a new database would have.
+        installed: u32,
+    },
+
+    /// A supervised server has exited by itself.
+    #[error("PostgreSQL exited unexpectedly ({0})")]
+    Exited(String),
 
     /// One of PostgreSQL's programs ended with an error.
     #[error("{program} failed: {message}")]

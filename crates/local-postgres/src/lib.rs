@@ -1,4 +1,5 @@
 //! A private PostgreSQL server in a directory of its own, for `pgqueue-gateway dev` and for tests.
+//! [`SupervisedPostgres`] uses the same layout for `standalone`.
 //!
 //! It listens on a free loopback port (password authentication; the password is in the directory,
 //! readable by its owner only) and on a Unix socket in the directory. One process at a time owns a
@@ -12,8 +13,11 @@
 mod error;
 mod os_user;
 mod programs;
+mod supervised;
 
 pub use error::Error;
+pub use os_user::is_root;
+pub use supervised::{Endpoints, SupervisedPostgres};
 
 use os_user::OsUser;
 use programs::Programs;
@@ -25,8 +29,8 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-/// `sockaddr_un.sun_path` holds 107 bytes and a zero; the server appends `/.s.PGSQL.<port>.lock`.
-const LONGEST_SOCKET_DIR: usize = 107 - "/.s.PGSQL.65535.lock".len();
+/// `sockaddr_un.sun_path` holds 103 bytes and a zero on macOS, more on Linux; the server appends `/.s.PGSQL.<port>.lock`.
+const LONGEST_SOCKET_DIR: usize = 103 - "/.s.PGSQL.65535.lock".len();
 
 /// Another process can take the free port between our look and the server's bind.
 const START_ATTEMPTS: u32 = 5;
@@ -107,7 +111,7 @@ impl LocalPostgres {
             let path = dir.join("password");
             fs::read_to_string(&path).map_err(|e| Error::io(path, e))?.trim().to_owned()
         } else {
-            initialise(standby_of, &dir, &settings, &user, &programs)?
+            initialise(standby_of, &dir, &settings, &user, &programs, Stdio::null())?
         };
         let mut server = LocalPostgres { dir, settings, user, programs, port: 0, password, _lock: lock, guard: None };
         server.take_over_or_launch()?;
@@ -226,11 +230,7 @@ impl LocalPostgres {
             }
         }
         lines.extend(self.settings.extra.iter().cloned());
-        let text: String =
-            lines.iter().map(|(name, value)| format!("{name} = '{}'\n", value.replace('\'', "''"))).collect();
-        let path = self.dir.join("data/local.conf");
-        fs::write(&path, text).map_err(|e| Error::io(&path, e))?;
-        self.user.own(&path)
+        write_settings(&self.dir, &lines, &self.user)
     }
 
     /// Empty (no socket) when the path is too long for one.
@@ -274,6 +274,15 @@ impl Drop for LocalPostgres {
     }
 }
 
+/// Replaces the file that `postgresql.conf` includes.
+fn write_settings(dir: &Path, settings: &[(String, String)], user: &OsUser) -> Result<(), Error> {
+    let text: String =
+        settings.iter().map(|(name, value)| format!("{name} = '{}'\n", value.replace('\'', "''"))).collect();
+    let path = dir.join("data/local.conf");
+    fs::write(&path, text).map_err(|e| Error::io(&path, e))?;
+    user.own(&path)
+}
+
 /// Makes `dir`, owned by the server's user and closed to others; its absolute path.
 fn prepare_dir(dir: &Path, user: &OsUser) -> Result<PathBuf, Error> {
     fs::create_dir_all(dir).map_err(|e| Error::io(dir, e))?;
@@ -302,6 +311,7 @@ fn initialise(
     settings: &Settings,
     user: &OsUser,
     programs: &Programs,
+    stdin: Stdio,
 ) -> Result<String, Error> {
     let unfinished = dir.join("data.unfinished");
     if unfinished.exists() {
@@ -326,16 +336,25 @@ fn initialise(
                 .arg(format!("--pwfile={}", password_file.display()));
         }
     }
-    run(program, command)?;
+    run_with_input(program, command, stdin)?;
     if standby_of.is_none() {
         let configuration = unfinished.join("postgresql.conf");
         let mut text = fs::read_to_string(&configuration).map_err(|e| Error::io(&configuration, e))?;
         text.push_str("\ninclude 'local.conf'\n");
         fs::write(&configuration, text).map_err(|e| Error::io(&configuration, e))?;
+        sync(&configuration, settings)?;
     }
     let data = dir.join("data");
     fs::rename(&unfinished, &data).map_err(|e| Error::io(&data, e))?;
+    sync(dir, settings)?;
     Ok(password)
+}
+
+fn sync(path: &Path, settings: &Settings) -> Result<(), Error> {
+    if !settings.fsync {
+        return Ok(());
+    }
+    File::open(path).and_then(|file| file.sync_all()).map_err(|e| Error::io(path, e))
 }
 
 /// 128 bits, as 32 hexadecimal digits.
@@ -352,13 +371,19 @@ fn free_port() -> Result<u16, Error> {
     TcpListener::bind(("127.0.0.1", 0)).and_then(port).map_err(|e| Error::io("127.0.0.1:0", e))
 }
 
-fn run(name: &str, mut command: Command) -> Result<(), Error> {
-    let output = command.stdin(Stdio::null()).output().map_err(|e| Error::io(command.get_program(), e))?;
+fn run(name: &str, command: Command) -> Result<(), Error> {
+    run_with_input(name, command, Stdio::null())
+}
+
+fn run_with_input(name: &str, mut command: Command, stdin: Stdio) -> Result<(), Error> {
+    let output = command.stdin(stdin).output().map_err(|e| Error::io(command.get_program(), e))?;
     if output.status.success() {
         return Ok(());
     }
     let text = String::from_utf8_lossy(if output.stderr.is_empty() { &output.stdout } else { &output.stderr });
-    let message = text.lines().rfind(|line| !line.trim().is_empty()).unwrap_or("no error output").to_owned();
+    // After its error, initdb reports that it removes the unfinished directory.
+    let is_reason = |line: &&str| !line.trim().is_empty() && !line.starts_with("initdb: removing");
+    let message = text.lines().rfind(is_reason).unwrap_or("no error output").to_owned();
     Err(Error::Program { program: name.to_owned(), message })
 }
 

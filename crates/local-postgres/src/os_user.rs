@@ -1,6 +1,7 @@
 //! PostgreSQL refuses to run as root, so root runs it as somebody else.
 
 use crate::Error;
+use nix::unistd::{Uid, User};
 use std::fs;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::os::unix::process::CommandExt;
@@ -17,11 +18,26 @@ pub(crate) enum OsUser {
 impl OsUser {
     /// `postgres` if it exists, else `nobody`.
     pub(crate) fn for_server() -> Result<OsUser, Error> {
-        if !nix::unistd::Uid::effective().is_root() {
+        if !is_root() {
             return Ok(OsUser::Ourselves);
         }
         let passwd = fs::read_to_string("/etc/passwd").map_err(|e| Error::io("/etc/passwd", e))?;
         ["postgres", "nobody"].iter().find_map(|name| look_up(&passwd, name)).ok_or(Error::NoUnprivilegedUser)
+    }
+
+    /// Like [`OsUser::for_server`], but root prefers the owner of `dir`, or of its parent if `dir` does not exist yet.
+    /// The data then stays usable whether a container runs as root or as the volume's owner.
+    pub(crate) fn for_directory(dir: &Path) -> Result<OsUser, Error> {
+        let owner = fs::metadata(dir).or_else(|_| fs::metadata(dir.parent().unwrap_or(dir)));
+        let Some(owner) = owner.ok().filter(|owner| is_root() && owner.uid() != 0) else { return Self::for_server() };
+        match User::from_uid(Uid::from_raw(owner.uid())) {
+            Ok(Some(user)) => Ok(OsUser::Other { name: user.name, uid: owner.uid(), gid: user.gid.as_raw() }),
+            // Only initdb needs the user's name.
+            _ if dir.join("data").exists() => {
+                Ok(OsUser::Other { name: owner.uid().to_string(), uid: owner.uid(), gid: owner.gid() })
+            }
+            _ => Self::for_server(),
+        }
     }
 
     /// A command that runs as this user, in a directory that it can read.
@@ -61,6 +77,12 @@ impl OsUser {
         }
         Ok(())
     }
+}
+
+/// Whether this process runs as root, and therefore runs PostgreSQL as another user.
+#[must_use]
+pub fn is_root() -> bool {
+    Uid::effective().is_root()
 }
 
 /// passwd(5): `name:password:uid:gid:…`.

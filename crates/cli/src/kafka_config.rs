@@ -1,0 +1,155 @@
+//! Translates a Kafka broker's configuration into gateway options.
+//!
+//! Each step takes the settings that it understands out of [`Settings`]. [`unused`] classifies the rest, so no setting
+//! is dropped silently.
+
+mod cluster;
+mod images;
+mod listeners;
+mod options;
+mod scopes;
+mod security;
+mod settings;
+mod sources;
+mod topic_defaults;
+mod unused;
+mod users;
+
+use std::path::PathBuf;
+
+use gateway::config::{Config, ListenerConfig, ListenerSecurity};
+use tracing::{info, warn};
+
+pub(crate) use self::{
+    options::{Defaults, Options},
+    sources::Sources,
+};
+use self::{scopes::Scopes, settings::Settings, unused::Unused, users::Users};
+
+/// Parses the command line again with these defaults, which our own flags and variables override.
+pub(crate) type Parse<'p> = &'p dyn Fn(&Defaults) -> Result<Config, String>;
+
+/// The parts of a Kafka configuration that are not gateway options.
+#[derive(Debug, Default)]
+pub(crate) struct KafkaConfig {
+    pub(crate) log_dirs: Vec<PathBuf>,
+    /// The setting that shows that the cluster has several brokers.
+    pub(crate) multi_broker_setting: Option<String>,
+    /// The node is a KRaft controller and not a broker.
+    pub(crate) is_controller_only: bool,
+    unused: Unused,
+    warnings: Vec<String>,
+}
+
+impl KafkaConfig {
+    /// Logs the names of the settings that have no effect. Values can be secrets and are never logged.
+    pub(crate) fn log(&self) {
+        let Unused { not_applicable, unknown } = &self.unused;
+        if !not_applicable.is_empty() {
+            info!(settings = not_applicable.join(", "), "ignoring Kafka settings that do not apply to the gateway");
+        }
+        if !unknown.is_empty() {
+            warn!(
+                settings = unknown.join(", "),
+                "ignoring unknown or unsupported Kafka settings; check their spelling"
+            );
+        }
+        for warning in &self.warnings {
+            warn!("{warning}");
+        }
+    }
+}
+
+/// # Errors
+/// A message that names the unreadable file, or the setting that is invalid or cannot be enforced.
+pub(crate) fn load(
+    sources: &Sources<'_>,
+    options: &Options,
+    parse: Parse<'_>,
+) -> Result<(Config, KafkaConfig), String> {
+    let mut settings = sources.read()?;
+    let log_dirs = settings.take("log.dirs").or(settings.take("log.dir"));
+    let mut kafka = KafkaConfig {
+        log_dirs: log_dirs.iter().flat_map(|dirs| dirs.items()).map(PathBuf::from).collect(),
+        multi_broker_setting: cluster::multi_broker_setting(&settings),
+        is_controller_only: cluster::is_controller_only(&settings),
+        ..KafkaConfig::default()
+    };
+    if kafka.is_controller_only {
+        return Ok((parse(&Defaults::new())?, kafka));
+    }
+    let is_bitnami = sources.is_standalone && images::bitnami::is_used(sources.variables);
+    let inactive_listeners = listeners::complete(&mut settings, options, is_bitnami)?;
+    let origins = settings.clone();
+    let explain = |error: String| options.explain(&error, &origins);
+    let mut defaults = options.kafka_defaults();
+    defaults.extend(options.take(&mut settings, listeners::SETTINGS)?);
+    let listeners = parse(&defaults)?.server.listeners().map_err(|error| explain(error.to_string()))?;
+
+    let mut users = Users::from_java_options(sources.variables)?;
+    if is_bitnami {
+        images::bitnami::apply(&mut settings, &mut users, &listeners)?;
+    }
+    images::confluent::apply(&mut settings, &listeners)?;
+    let topics = images::wurstmeister::take_topics(&mut settings, sources.variables)?;
+    kafka.multi_broker_setting = kafka.multi_broker_setting.or(topics.replicated_by);
+    let mut scopes = Scopes::take(&mut settings, &listeners, &inactive_listeners)?;
+    security::translate(&mut settings, options)?;
+    let topic_defaults = topic_defaults::take(&mut settings)?;
+    options.fit_limits(&mut settings, &mut defaults, &mut kafka.warnings);
+    defaults.extend(options.take_all(&mut settings)?);
+
+    let mut config = parse(&defaults)?;
+    config.server.topics.defaults = Some(topic_defaults);
+    let declared = &mut config.server.topics.declared.topics;
+    for topic in topics.declared {
+        if declared.iter().all(|other| other.name != topic.name) {
+            declared.push(topic);
+        }
+    }
+    for listener in &listeners {
+        let scope = scopes.of(&listener.name);
+        let mut security = listener_security(listener, scope, &defaults, options, parse)?;
+        if listener.protocol.has_sasl() {
+            let found = users.of_listener(&listener.name, &security.mechanisms, scope, &settings)?;
+            security.plain_users = found.plain.filter(|_| options.own_value("sasl_plain_passwords").is_none());
+            config.server.sasl.add_scram.extend(found.scram);
+            kafka.warnings.extend(found.warning);
+        }
+        config.server.listener_security.insert(listener.name.clone(), security);
+    }
+    if listeners.iter().any(|listener| listener.protocol.has_sasl()) {
+        users::take_global_settings(&mut settings);
+    }
+    kafka.unused = unused::classify(settings.into_entries().chain(scopes.into_entries()))?;
+    config.check().map_err(|error| explain(error.to_string()))?;
+    gateway::check_certificates(&config.server).map_err(|error| explain(error.to_string()))?;
+    Ok((config, kafka))
+}
+
+/// Applies a listener's own TLS and SASL settings over the global ones.
+fn listener_security(
+    listener: &ListenerConfig,
+    scope: &mut Settings,
+    global: &Defaults,
+    options: &Options,
+    parse: Parse<'_>,
+) -> Result<ListenerSecurity, String> {
+    // On SASL_SSL listeners, Kafka applies only the listener's own ssl.client.auth (KIP-684).
+    let ignores_client_auth = listener.protocol.has_sasl() && scope.get("ssl.client.auth").is_none();
+    security::translate(scope, options)?;
+    let names: Vec<String> = scope.names().filter(|name| scopes::is_per_listener(name)).map(str::to_owned).collect();
+    let own = options.take(scope, names.iter().map(String::as_str))?;
+    let mut defaults = global.clone();
+    security::drop_replaced_stores(&mut defaults, &own);
+    defaults.extend(own);
+    let server = parse(&defaults)?.server;
+    let mut tls = server.tls;
+    if ignores_client_auth {
+        tls.ssl_client_auth = gateway::config::ClientAuth::None;
+    }
+    Ok(ListenerSecurity { tls, mechanisms: server.sasl.sasl_enabled_mechanisms, plain_users: None })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,79 @@
+//! Collects Kafka settings from a properties file, the variables of Kafka's images and `--override`.
+
+use std::{collections::BTreeMap, path::Path};
+
+use super::settings::{Setting, Settings};
+use crate::service_links;
+
+/// Other names of settings: Kafka's older names, and those of Bitnami's image.
+const ALIASES: [(&str, &str); 4] = [
+    ("broker.id", "node.id"),
+    ("kraft.cluster.id", "cluster.id"),
+    ("max.message.bytes", "message.max.bytes"),
+    ("max.partition.fetch.bytes", "replica.fetch.max.bytes"),
+];
+
+pub(crate) struct Sources<'s> {
+    pub(crate) file: Option<&'s Path>,
+    /// `NAME=VALUE`.
+    pub(crate) overrides: &'s [String],
+    /// The process's environment.
+    pub(crate) variables: &'s BTreeMap<String, String>,
+    /// Whether the images' variables are settings.
+    pub(crate) is_standalone: bool,
+}
+
+impl Sources<'_> {
+    /// Later sources override earlier ones.
+    pub(super) fn read(&self) -> Result<Settings, String> {
+        let mut settings = Settings::default();
+        if let Some(file) = self.file {
+            for (name, value) in java_config::properties::read(file).map_err(|error| error.to_string())? {
+                insert(&mut settings, &name, &value, format!("{name} in {}", file.display()));
+            }
+        }
+        if self.is_standalone {
+            self.read_variables(&mut settings);
+        }
+        for assignment in self.overrides {
+            let (name, value) = assignment.split_once('=').ok_or("invalid --override; expected NAME=VALUE")?;
+            insert(&mut settings, name.trim(), value, format!("--override {name}"));
+        }
+        Ok(settings)
+    }
+
+    fn read_variables(&self, settings: &mut Settings) {
+        if let Some(id) = self.variables.get("CLUSTER_ID") {
+            insert(settings, "cluster.id", id, "CLUSTER_ID".to_owned());
+        }
+        // Kubernetes creates variables such as KAFKA_PORT for a Service named kafka.
+        let variables = self.variables.iter().filter(|(name, _)| !service_links::is_link(name, self.variables));
+        let (bitnami, others): (Vec<_>, Vec<_>) = variables.partition(|(name, _)| name.starts_with("KAFKA_CFG_"));
+        for (variable, value) in others.into_iter().chain(bitnami) {
+            if let Some(name) = variable.strip_prefix("KAFKA_CFG_").or_else(|| variable.strip_prefix("KAFKA_")) {
+                insert(settings, &property_name(name), value, variable.clone());
+            }
+        }
+    }
+}
+
+/// An empty value, such as an unset `${VARIABLE}` in a Compose file, sets nothing.
+fn insert(settings: &mut Settings, name: &str, value: &str, origin: String) {
+    let name = ALIASES.iter().find(|(alias, _)| *alias == name).map_or(name, |(_, name)| name);
+    let value = value.trim();
+    let requests_generated_id = name == "node.id" && value == "-1";
+    if !value.is_empty() && !requests_generated_id {
+        settings.set(name, Setting::new(value, origin));
+    }
+}
+
+/// One underscore stands for a period, two for an underscore and three for a hyphen.
+fn property_name(variable: &str) -> String {
+    variable
+        .to_lowercase()
+        .replace("___", "-")
+        .split("__")
+        .map(|part| part.replace('_', "."))
+        .collect::<Vec<_>>()
+        .join("_")
+}

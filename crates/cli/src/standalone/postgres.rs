@@ -1,0 +1,72 @@
+//! Starts and watches the built-in PostgreSQL server.
+
+use std::{path::Path, time::Duration};
+
+use local_postgres::{Endpoints, Error, SupervisedPostgres};
+use tokio::{task::block_in_place, time::sleep};
+use tracing::{info, warn};
+
+use super::{POLL_INTERVAL, StandaloneOptions, data_dir};
+use crate::{dev, failure::Failure, migrate, signals::Signals};
+
+const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Sets the database URL in `options`. Returns `None` if a signal ends the startup.
+pub(super) async fn start(
+    dir: &Path,
+    options: &mut StandaloneOptions,
+    signals: &mut Signals,
+) -> Result<Option<SupervisedPostgres>, Failure> {
+    if options.postgres_password.as_ref().is_some_and(|password| password.expose().is_empty()) {
+        return Err(Failure::refused("--postgres-password must not be empty"));
+    }
+    let endpoints = Endpoints { tcp: options.postgres_listen, socket_dir: options.postgres_socket_dir.clone() };
+    info!(dir = %dir.display(), "no database URL is set; starting the built-in PostgreSQL server");
+    data_dir::prepare_log_dir(dir).map_err(|source| failure(Error::Io { path: dir.to_owned(), source }))?;
+    let mut server = block_in_place(|| SupervisedPostgres::spawn(dir, &endpoints, log)).map_err(failure)?;
+    // Crash recovery can take long, so there is no timeout.
+    while !server.is_ready() {
+        server.check_running().map_err(failure)?;
+        tokio::select! {
+            () = sleep(POLL_INTERVAL) => {}
+            _ = signals.next() => return Ok(None),
+        }
+    }
+    dev::write_url(&server.dir().join("url"), &server.url())?;
+    let database = &mut options.config.store.postgres;
+    database.database_url = Some(server.url());
+    if let Some(password) = &options.postgres_password {
+        let store = migrate::connect(database)?;
+        let changed = store.security.set_own_password(password.expose()).await;
+        store.close().await;
+        changed.map_err(|error| Failure::failed(format!("cannot set --postgres-password: {error}")))?;
+    }
+    Ok(Some(server))
+}
+
+/// Waits until the server exits by itself.
+pub(super) async fn exit_of(server: &mut SupervisedPostgres) -> Failure {
+    loop {
+        if let Err(error) = server.check_running() {
+            return Failure::failed(format!("{error}; restart the gateway to recover"));
+        }
+        sleep(EXIT_POLL_INTERVAL).await;
+    }
+}
+
+fn failure(error: Error) -> Failure {
+    match &error {
+        Error::OtherVersion { .. } => Failure::refused(error),
+        Error::Io { .. } => Failure::failed(format!(
+            "{error}; the built-in PostgreSQL server needs a log.dirs or --data-dir that this user can write to"
+        )),
+        _ => Failure::failed(error),
+    }
+}
+
+fn log(line: &str) {
+    match ["WARNING:", "ERROR:", "FATAL:", "PANIC:"].iter().any(|level| line.starts_with(level)) {
+        true => warn!(target: "postgres", "{line}"),
+        false => info!(target: "postgres", "{line}"),
+    }
+}
