@@ -1,0 +1,32 @@
+//! `kafka-cluster cluster-id`.
+
+use std::process::ExitCode;
+
+use super::shared::{BOOTSTRAP_CONTROLLER, CONFIG_HELP, SERVER_HELP, Tool, admin_client};
+use crate::{
+    args::{Args, Flag, Kind},
+    client::metadata::Topics,
+    error::{Error, Result},
+};
+
+const SUMMARY: &str = "Print the cluster ID: kafka-cluster cluster-id -b HOST:PORT";
+
+pub(super) const TOOL: Tool = Tool { help_status: 0, ..Tool::new("kafka-cluster", SUMMARY, FLAGS, run) };
+
+const FLAGS: &[Flag] = &[
+    Flag("bootstrap-server|b", Kind::Value, SERVER_HELP),
+    Flag("command-config|config|c", Kind::Value, CONFIG_HELP),
+    Flag("id|i", Kind::Unsupported, "the only command is cluster-id"),
+    BOOTSTRAP_CONTROLLER,
+];
+
+fn run(args: &Args) -> Result<ExitCode> {
+    match args.positional.join(" ").as_str() {
+        "cluster-id" => {}
+        "" => return Err(Error::Usage("the command cluster-id is required".to_owned())),
+        other => return Err(Error::Usage(format!("{other} is not supported: the only command is cluster-id"))),
+    }
+    let id = admin_client(args)?.metadata(Topics::None)?.cluster_id;
+    outln!("Cluster ID: {}", id.ok_or_else(|| Error::Invalid("the broker reports no cluster ID".to_owned()))?);
+    Ok(ExitCode::SUCCESS)
+}
