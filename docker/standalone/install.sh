@@ -1,0 +1,66 @@
+#!/bin/bash
+# Runs once, when the image is built. Creates the user, the directories and the command names of the apache/kafka,
+# Confluent, Bitnami and wurstmeister images.
+set -euo pipefail
+here=$(dirname "$0")
+
+# link TARGET PATH...
+link() {
+  local target=$1 path
+  shift
+  for path; do
+    mkdir -p "$(dirname "$path")"
+    ln -s "$target" "$path"
+  done
+}
+
+# link_command TARGET NAME: Confluent omits the .sh suffix, and the other distributions have it.
+link_command() {
+  link "$1" {/usr/bin,/opt/kafka/bin,/opt/bitnami/kafka/bin}/"$2"{,.sh}
+}
+
+# copy MODE FILE PATH...: for files that users edit or mount over, which must not be links to a shared file.
+copy() {
+  local mode=$1 file=$2 path
+  shift 2
+  for path; do
+    install -D -m "$mode" "$here/$file" "$path"
+  done
+}
+
+# COPY keeps the modes of the checkout, which depend on its umask.
+chmod -R a+rX "$here"
+
+groupadd --gid 1000 appuser
+useradd --uid 1000 --gid 1000 --create-home --shell /bin/bash appuser
+
+# Scripts written for Kafka's images use `echo -e`, `[[` and `source` under /bin/sh, which Debian's dash does not support.
+# dash also drops variables with a hyphen in their name, such as those for SCRAM-SHA-256.
+ln -sf bash /usr/bin/sh
+
+tools=$(pgqueue-kafka-tools --list)
+for tool in $tools; do
+  link_command /usr/local/bin/pgqueue-kafka-tools "$tool"
+done
+for script in kafka-server-start kafka-storage zookeeper-server-start; do
+  link_command "$here/$script" "$script"
+done
+
+copy 775 run {/etc/kafka,/etc/confluent}/docker/run
+copy 775 hook {/etc/kafka,/etc/confluent}/docker/{bash-config,configureDefaults,configure,ensure} \
+  /opt/bitnami/scripts/kafka/setup.sh
+copy 775 launch {/etc/kafka,/etc/confluent}/docker/launch
+link "$here/launch" /usr/bin/start-kafka.sh /opt/bitnami/scripts/kafka/run.sh /run.sh
+link "$here/entrypoint" /opt/bitnami/scripts/kafka/entrypoint.sh /entrypoint.sh /__cacert_entrypoint.sh
+copy 664 server.properties {/opt/kafka/config,/opt/bitnami/kafka/config,/etc/kafka}/{,kraft/}server.properties \
+  /etc/kafka/kafka.properties
+
+# Testcontainers and Compose commands edit the scripts and write files next to them.
+mkdir -p /etc/kafka/secrets /mnt/shared/config /opt/bitnami/kafka/config/certs /docker-entrypoint-initdb.d
+editable=(/etc/kafka /etc/confluent /opt/kafka /opt/bitnami /mnt/shared/config /home/appuser)
+chown -R --no-dereference appuser:root "${editable[@]}"
+chmod -R g=u,o+rX "${editable[@]}"
+
+# A container can run with any user ID, and a new named volume inherits the mode of its mount point. The gateway keeps
+# its data in a private subdirectory.
+install -d -o appuser -g root -m 1777 /var/lib/kafka{,/data} /bitnami{,/kafka,/kafka/data} /kafka /run/postgresql
