@@ -1,7 +1,9 @@
 """All checks of docker/ and examples/: `checks.py BINARY [NAME...]`, those whose names begin so, or all."""
 
+import difflib
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -19,11 +21,12 @@ COMPOSE_FILES = [path for folder in (DOCKER, EXAMPLES) for path in folder.glob("
 #: What systemd-analyze calls OK; 10 is a service without any protection.
 MOST_EXPOSURE = "20"
 KUBERNETES = "1.34"
-SECONDS = 600
 
 sys.path.insert(0, str(HERE))
-from container import Failed  # noqa: E402
-from images import parse  # noqa: E402
+from dockerfiles import parse  # noqa: E402
+from images import TARGETS  # noqa: E402
+from mounts import Failed  # noqa: E402
+from namespaces import assemble, isolated, output  # noqa: E402
 
 
 def main(binary, *names):
@@ -32,16 +35,18 @@ def main(binary, *names):
         "dockerfile": dockerfile,
         "context": context,
         "compose files": compose_files,
-        "drop-in": only_kafka_is_exchanged,
+        "drop-in": only_the_image_differs,
         "kubernetes": kubernetes,
         "systemd": systemd,
         "docker/compose.yaml runs": lambda: natively("stack.py", DOCKER / "compose.yaml"),
         "docker/kubernetes.yaml runs": lambda: natively("kubernetes.py", DOCKER / "kubernetes.yaml"),
         "docs/installation.md": lambda: natively("stories.py", TOP / "docs/installation.md", "Docker"),
     }
-    for page in sorted(EXAMPLES.glob("*/README.md")):
+    # compat-tests/standalone-image compiles the Testcontainers example.
+    for page in sorted(set(EXAMPLES.glob("*/README.md")) - {EXAMPLES / "testcontainers/README.md"}):
         beside = [HERE / "datahub" / "compose.yaml"] if page.parent.name == "drop-in-datahub" else []
         checks[f"examples/{page.parent.name}"] = lambda page=page, beside=beside: natively("stories.py", page, "", *beside)
+    assemble(*TARGETS.values())
     failures = 0
     chosen = [name for name in checks if not names or name.startswith(names)]
     for name in chosen:
@@ -57,40 +62,54 @@ def main(binary, *names):
 
 
 def dockerfile():
-    """It parses, without a warning of Docker's own checks; the last stage runs as a number that is not root's."""
-    *_, last = parse("dockerfile", DOCKER / "Dockerfile")
-    assert re.fullmatch(r"[1-9]\d*:[1-9]\d*", last["User"]), last["User"]
+    """It passes Docker's own checks, the slim image is the default target, and both images have a numeric non-root user."""
+    stages = parse("dockerfile", DOCKER / "Dockerfile")
+    assert stages[-1]["Name"] == "slim", stages[-1]["Name"]
+    users = {stage["Name"]: stage["User"] for stage in stages}
+    for target in TARGETS.values():
+        assert re.fullmatch(r"[1-9]\d*:[1-9]\d*", users[target]), (target, users[target])
 
 
 def context():
-    """The build sees every source, and nothing that is none."""
+    """The build context has every source file and nothing else, and Cargo can resolve the build commands in it."""
     seen = set(parse("context", TOP))
     tracked = output(["git", "-C", TOP, "ls-files"]).splitlines()
-    sources = {name for name in tracked if re.match(r"Cargo\.|crates/[\w-]+/(src/|Cargo\.toml)|migrations/", name)}
+    pattern = r"Cargo\.|crates/[\w-]+/(src/|Cargo\.toml|build\.rs)|migrations/|docker/standalone/|compat-tests/[\w-]+/Cargo\.toml"
+    sources = {name for name in tracked if re.match(pattern, name)}
     assert sources <= seen, f"missing: {sorted(sources - seen)}"
     assert not (seen & set(tracked)) - sources, f"too much: {sorted((seen & set(tracked)) - sources)}"
+    packages = re.findall(r"cargo build --release --locked -p (\S+)", (DOCKER / "Dockerfile").read_text(encoding="utf-8"))
+    assert packages
+    with tempfile.TemporaryDirectory() as folder:
+        for name in seen:
+            (Path(folder) / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(TOP / name, Path(folder) / name)
+        for package in packages:
+            output(["cargo", "tree", "--locked", "--edges=no-dev", "--manifest-path", Path(folder) / "Cargo.toml", "-p", package])
 
 
 def compose_files():
     """They are valid, what they mount is there, and every image has a version."""
-    assert len(COMPOSE_FILES) > len(list(EXAMPLES.iterdir())), COMPOSE_FILES
+    assert len(COMPOSE_FILES) >= len(list(EXAMPLES.iterdir())), COMPOSE_FILES
     for path in COMPOSE_FILES:
-        for name, service in parse("compose", path)["services"].items():
+        files = [path.with_name("after.yaml"), path] if path.name == "shared-postgres.yaml" else [path]
+        for name, service in parse("compose", *files)["services"].items():
             for volume in service.get("volumes", []):
                 is_there = volume["type"] != "bind" or Path(volume["source"]).exists()
                 assert is_there, f"{path}: {name} mounts {volume['source']}, which is not there"
             assert re.search(r":[\w.-]+$", service["image"]) or service.get("build"), f"{path}: {service['image']}"
 
 
-def only_kafka_is_exchanged():
-    """Between before.yaml and after.yaml of a drop-in; Postgres comes and ZooKeeper goes."""
-    pairs = [(path, path.with_name("after.yaml")) for path in EXAMPLES.glob("*/before.yaml")]
-    assert pairs
-    for pair in pairs:
-        before, after = (parse("compose", path)["services"] for path in pair)
-        changed = {name for name in before.keys() | after.keys() if before.get(name) != after.get(name)}
-        (exchanged,) = changed - {"postgres", "zookeeper"}
-        assert after[exchanged]["image"] == "pgqueue-gateway", (pair, exchanged)
+def only_the_image_differs():
+    """In each drop-in example, after.yaml changes one line, and shared-postgres.yaml adds one variable."""
+    examples = [path.parent for path in EXAMPLES.glob("*/before.yaml")]
+    assert examples
+    for example in examples:
+        before, after = ((example / name).read_text(encoding="utf-8").splitlines() for name in ("before.yaml", "after.yaml"))
+        changes = [line for line in difflib.ndiff(before, after) if line[0] in "+-"]
+        assert re.fullmatch(r"- +image: \S+\n\+ +image: pgqueue-gateway:standalone", "\n".join(changes)), (example, changes)
+        (service,) = yaml.safe_load((example / "shared-postgres.yaml").read_text(encoding="utf-8"))["services"].values()
+        assert {key: list(value) for key, value in service.items()} == {"environment": ["PGQUEUE_GATEWAY_DATABASE_URL"]}, service
 
 
 def kubernetes():
@@ -111,28 +130,7 @@ def systemd():
 
 
 def natively(script, *arguments):
-    """Runs a script of this folder in namespaces of its own: with no network but loopback, and mounts that nobody else
-    sees. Everything that it starts ends with it."""
-    with tempfile.TemporaryDirectory(prefix="containers-") as home:
-        inside = 'ip link set lo up && mount -t tmpfs -o mode=755 tmpfs "$CONTAINERS" && exec "$@"'
-        variables = {"CONTAINERS": home, "PYTHONDONTWRITEBYTECODE": "1", "PATH": os.environ["PATH"],
-                     "GATEWAY": os.environ["GATEWAY"], "COMPAT_WORK": os.environ["COMPAT_WORK"]}
-        as_root = [] if os.getuid() == 0 else ["sudo"]
-        output([
-            *as_root, "env", *(f"{name}={value}" for name, value in variables.items()),
-            "unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child",
-            "bash", "-c", inside, "-", sys.executable, HERE / script, *arguments,
-        ])
-
-
-def output(command, both=False):
-    """What a command printed; with its complaints, if `both`."""
-    done = subprocess.run(
-        [str(word) for word in command], stdin=subprocess.DEVNULL, capture_output=True, encoding="utf-8",
-        timeout=SECONDS, check=False,
-    )
-    assert done.returncode == 0, f"{done.stdout}{done.stderr}".strip() or f"ended with {done.returncode}"
-    return done.stdout + (done.stderr if both else "")
+    isolated(HERE / script, *arguments)
 
 
 if __name__ == "__main__":

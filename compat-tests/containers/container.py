@@ -1,14 +1,13 @@
-"""A container made of this machine's own programs: the machine's file system with a layer of its own on top, names for
-the other containers, and an address of loopback for its own.
+"""A container without a container engine: an overlay file system and its own PID, network, UTS and IPC namespaces.
 
-They live in the namespaces that `natively` in checks.py makes, and end with them. What is known of a container stands in
-its directory below $CONTAINERS, because each `docker` command is a process of its own.
+Containers exist inside the namespaces that `isolated` in namespaces.py creates, and end with them. Their state is stored
+in files below $CONTAINERS, because each `docker` command is a separate process.
 """
 
 import contextlib
 import json
 import os
-import re
+import secrets
 import shutil
 import signal
 import subprocess
@@ -16,26 +15,20 @@ import sys
 import time
 from pathlib import Path
 
+import network
+from mounts import PATH, bind, mount, mount_devices
+
 HOME = Path(os.environ.get("CONTAINERS", "/nowhere"))
-PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-#: What a service listens on, or asks at, when it means its own container.
-OWN = re.compile(r"\b(?:0\.0\.0\.0|127\.0\.0\.1)\b")
-#: Runs a service and notes how it ended, also after a signal to the whole group.
-SUPERVISE = """\
-trap : TERM
-"$@" & child=$!
-while kill -0 $child 2>/dev/null; do wait $child; done
-wait $child
-echo $? >"$0"
-"""
-
-
-class Failed(Exception):
-    """Said to the one who called `docker`."""
+#: The capabilities that Docker leaves to root.
+CAPABILITIES = "chown dac_override fowner fsetid kill setgid setuid setpcap net_bind_service net_raw sys_chroot setfcap".split()
+#: Runs a command and writes its exit code to a file.
+RECORD_STATUS = '"$@"; echo $? >"$0"'
+#: Writes the PID that a process has outside its container to a file, and replaces the process with a command.
+RECORD_PID = 'read -r pid _ </proc/self/stat; echo "$pid" >"$0"; exec "$@"'
 
 
 class Container:
-    """Called as its service, so there is one of each. Exists from `create` to `remove`."""
+    """Named after its service. Exists from `create` to `remove`, and can be started again after it stops."""
 
     def __init__(self, name):
         self.name = name
@@ -47,136 +40,182 @@ class Container:
     def exists(self):
         return self.directory.exists()
 
-    def create(self, environment, user=None, names=(), networks=("default",), prepare=None, mounts=(), tmpfs=(),
-               read_only=False):
-        """`names`: others by which those in the same networks find it; `prepare` puts the files of its image into a
-        root, given that and the environment; `mounts`: source, target and whether it is read-only, each."""
-        taken = [int(facts["address"].rpartition(".")[2]) for facts in all_facts()]
+    def create(self, image, environment=None, user=None, hostname=None, workdir=None, names=(), networks=("default",),
+               mounts=(), tmpfs=(), read_only=False):
+        """`names` are further host names for containers in the same networks. Each of `mounts` is a source, a target
+        and a read-only flag; the source is a path, or a string that names a volume."""
         self.directory.mkdir(parents=True)
-        # 127.0.1.1 is the machine's own name on Debian.
-        address = f"127.0.1.{max(taken, default=1) + 1}"
-        environment = {name: OWN.sub(address, str(value)) for name, value in environment.items()}
-        self._note(address=address, names=sorted({self.name, *names}), networks=sorted(networks),
-                   environment=environment, user=user)
-        for part in ("upper", "work", "root"):
-            (self.directory / part).mkdir()
-        layers = f"lowerdir=/,upperdir={self.directory / 'upper'},workdir={self.directory / 'work'}"
-        mount("-t", "overlay", "overlay", "-o", layers, self.root)
-        for path in ("proc", "dev"):
-            mount("--rbind", f"/{path}", self.root / path)
-        for path in ("tmp", "run"):
-            mount("-t", "tmpfs", "-o", "mode=1777", "tmpfs", self.root / path)
-        write_hosts()
-        bind(self.directory / "hosts", self.root / "etc" / "hosts", False)
-        if prepare:
-            prepare(self.root, environment)
-        for source, target, is_read_only in mounts:
-            bind(source, self.root / target.lstrip("/"), is_read_only)
-        for path in ("", "tmp", "run") if read_only else ():
-            mount("-o", "remount,ro", self.root / path)
+        hostname = hostname or secrets.token_hex(6)
+        environment = {**image.environment, **(environment or {})}
+        self._record(
+            address=network.attach(self.directory, next_host_number(), hostname), hostname=hostname,
+            names=sorted({self.name, hostname, *names}), networks=sorted(networks), environment=environment,
+            user=user or image.user or "0", workdir=workdir or image.workdir or "/",
+        )
+        self._mount_root(image)
+        image.prepare(self.root, environment)
+        anonymous = [(secrets.token_hex(6), path, False) for path in set(image.volumes) - {each[1] for each in mounts}]
+        for source, target, is_read_only in sorted([*anonymous, *mounts], key=lambda each: each[1]):
+            path = self.root / target.lstrip("/")
+            bind(source if isinstance(source, Path) else volume(source, path), path, is_read_only)
         for target in tmpfs:
             mount("-t", "tmpfs", "tmpfs", self.root / target.lstrip("/"))
+        if read_only:
+            mount("-o", "remount,ro", self.root)
+
+    def _mount_root(self, image):
+        for part in ("upper", "work", "root"):
+            (self.directory / part).mkdir()
+        lower = ":".join(reversed(image.layers)) or "/"
+        layers = f"lowerdir={lower},upperdir={self.directory / 'upper'},workdir={self.directory / 'work'}"
+        mount("-t", "overlay", "overlay", "-o", layers, self.root)
+        mount_devices(self.root)
+        if not image.layers:
+            # Hide this machine's sockets and temporary files.
+            for path in ("tmp", "run"):
+                mount("-t", "tmpfs", "-o", "mode=1777", "tmpfs", self.root / path)
+        write_hosts()
+        bind(self.directory / "hosts", self.root / "etc/hosts", False)
+        # There is no name server.
+        (self.root / "etc/resolv.conf").unlink(missing_ok=True)
 
     def start(self, command):
-        """Runs its service."""
+        """Runs a command as PID 1, in the background."""
+        for name in ("status", "pid"):
+            (self.directory / name).unlink(missing_ok=True)
+        self._record(command=[str(word) for word in command])
         with open(self.log, "ab") as log:
-            process = subprocess.Popen(
-                ["bash", "-c", SUPERVISE, self.directory / "status", *self._inside(command)],
+            subprocess.Popen(
+                ["sh", "-c", RECORD_STATUS, self.directory / "status", *self._as_init(command)],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
             )
-        self._note(pids=[process.pid])
+        while self._number("pid") is None and self.status is None:
+            time.sleep(0.01)
+
+    def run_foreground(self, command, **options):
+        """Runs a command as PID 1 and waits for it, like `docker run`."""
+        return subprocess.run(self._as_init(command), check=False, **options)
+
+    def run(self, command, **options):
+        """Runs a command in the started container, like `docker exec`."""
+        enter = ["nsenter", f"--target={self._number('pid')}", "--mount", "--pid", "--net", "--uts", "--ipc"]
+        return subprocess.run([*enter, *self._in_root(command)], check=False, **options)
 
     def publish(self, address, port):
-        """Connections to an address of the machine go to a port of the container."""
+        """Forwards connections from an address of the host to a port of the container."""
         forward = [sys.executable, Path(__file__).with_name("forward.py"), address, f"{self.facts['address']}:{port}"]
         # A pipe of the caller would stay open.
         nothing = {name: subprocess.DEVNULL for name in ("stdin", "stdout", "stderr")}
         process = subprocess.Popen(forward, start_new_session=True, **nothing)
-        self._note(pids=[*self.facts["pids"], process.pid])
+        self._record(forwarders=[*self.facts.get("forwarders", []), process.pid])
 
-    def run(self, command, **options):
-        return subprocess.run(self._inside(command), check=False, **options)
+    def _as_init(self, command):
+        return [
+            "nsenter", f"--net={self.directory / 'net'}", f"--uts={self.directory / 'uts'}",
+            "unshare", "--pid", "--ipc", "--fork", "--kill-child", f"--mount-proc={self.root / 'proc'}",
+            "sh", "-c", RECORD_PID, self.directory / "pid", *self._in_root(command),
+        ]
 
-    def _inside(self, command):
+    def _in_root(self, command):
         facts = self.facts
-        own = {"PATH": PATH, "HOME": "/", "HOSTNAME": self.name, "LC_ALL": "C.UTF-8", **facts["environment"]}
-        variables = [f"{name}={value}" for name, value in own.items()]
-        uid, _, gid = (facts["user"] or "").partition(":")
-        as_user = ["setpriv", "--reuid", uid, "--regid", gid or uid, "--clear-groups", "--inh-caps=-all",
-                   "--bounding-set=-all", "--no-new-privs"] if uid else []
-        command = [OWN.sub(facts["address"], str(word)) for word in command]
-        return ["chroot", self.root, "env", "-i", *variables, *as_user, *command]
+        uid, gid, home = resolve_user(self.root, facts["user"])
+        environment = {"PATH": PATH, "HOME": home, "HOSTNAME": facts["hostname"], **facts["environment"]}
+        capabilities = ",".join(["-all", *(f"+{name}" for name in CAPABILITIES if uid == "0")])
+        return [
+            "chroot", self.root, "/usr/bin/setpriv", "--reuid", uid, "--regid", gid, "--clear-groups", "--inh-caps=-all",
+            f"--bounding-set={capabilities}", "--no-new-privs",
+            "/usr/bin/env", "-i", f"--chdir={facts['workdir']}", *(f"{name}={value}" for name, value in environment.items()),
+            *command,
+        ]
 
     @property
     def facts(self):
         return json.loads((self.directory / "facts").read_text())
 
-    def _note(self, **facts):
+    def _record(self, **facts):
         path = self.directory / "facts"
         path.write_text(json.dumps({**(self.facts if path.exists() else {}), **facts}))
 
-    @property
-    def is_running(self):
-        return "pids" in self.facts and self.status is None
-
-    @property
-    def status(self):
-        """How its service ended; None while it runs."""
-        path = self.directory / "status"
+    def _number(self, name):
+        path = self.directory / name
         text = path.read_text().strip() if path.exists() else ""
         return int(text) if text else None
 
+    @property
+    def is_running(self):
+        return self._number("pid") is not None and self.status is None
+
+    @property
+    def status(self):
+        """The exit code of PID 1, or None while it runs."""
+        return self._number("status")
+
     def stop(self, grace):
-        """The exit status of its service; None if it had to be killed after `grace` seconds."""
-        pids = self.facts.get("pids", [])
-        signal_groups(pids[:1], signal.SIGTERM)
-        deadline = time.monotonic() + grace
-        while self.is_running and time.monotonic() < deadline:
-            time.sleep(0.05)
+        """Sends SIGTERM to PID 1 and returns its exit code, or None if it had to be killed after `grace` seconds."""
+        self._signal(signal.SIGTERM, grace)
         status = self.status
-        signal_groups(pids, signal.SIGKILL)
+        self.kill()
         return status
 
+    def kill(self):
+        """Sends SIGKILL to PID 1, which ends every process of the container."""
+        self._signal(signal.SIGKILL, 30)
+
+    def _signal(self, number, seconds):
+        if self.is_running:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(self._number("pid"), number)
+        deadline = time.monotonic() + seconds
+        while self.is_running and time.monotonic() < deadline:
+            time.sleep(0.02)
+
     def remove(self):
+        for pid in self.facts.get("forwarders", []):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
         subprocess.run(["umount", "--recursive", "--lazy", self.root], check=True)
+        network.detach(self.directory)
         shutil.rmtree(self.directory)
         write_hosts()
 
 
-def signal_groups(pids, number):
-    for pid in pids:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(pid, number)
+def next_host_number():
+    """Addresses are not reused, because the kernel deletes a removed container's interface asynchronously."""
+    path = HOME / "last-host-number"
+    number = int(path.read_text()) + 1 if path.exists() else 2
+    path.write_text(str(number))
+    return number
 
 
-def all_facts():
-    return [json.loads(path.read_text()) for path in HOME.glob("*/facts")]
+def volume(name, mount_point):
+    """The directory of a volume. As in Docker, a new volume gets the files, owner and mode of its first mount point."""
+    path = HOME / "volumes" / name
+    if not path.exists():
+        path.mkdir(parents=True)
+        if mount_point.exists():
+            subprocess.run(["cp", "--archive", "--no-target-directory", mount_point, path], check=True)
+    return path
+
+
+def resolve_user(root, user):
+    """The user ID, group ID and home directory for Docker's USER[:GROUP]."""
+
+    def entry(database, key):
+        rows = (line.split(":") for line in (root / "etc" / database).read_text().splitlines())
+        return next((row for row in rows if key in (row[0], row[2])), None)
+
+    name, _, group = user.partition(":")
+    _, _, uid, gid, _, home, _ = entry("passwd", name) or ("", "", name, "0", "", "/", "")
+    if group:
+        gid = group if group.isdigit() else entry("group", group)[2]
+    return uid, gid, home
 
 
 def write_hosts():
-    """Each container finds the others of its networks by their names, and itself as localhost."""
-    everybody = all_facts()
-    for path in HOME.glob("*/facts"):
-        own = json.loads(path.read_text())
-        found = [facts for facts in everybody if set(facts["networks"]) & set(own["networks"])]
-        lines = [f"{facts['address']} {' '.join(facts['names'])}\n" for facts in found]
-        # In place: the file is mounted into the container.
-        (path.parent / "hosts").write_text("".join([f"{own['address']} localhost\n", *lines]))
-
-
-def bind(source, target, is_read_only):
-    if Path(source).is_dir():
-        target.mkdir(parents=True, exist_ok=True)
-    else:
-        target.parent.mkdir(parents=True, exist_ok=True)
-        target.touch()
-    mount("--bind", source, target)
-    if is_read_only:
-        mount("-o", "remount,bind,ro", target)
-
-
-def mount(*arguments):
-    command = ["mount", *map(str, arguments)]
-    done = subprocess.run(command, capture_output=True, encoding="utf-8", check=False)
-    if done.returncode != 0:
-        raise Failed(f"{' '.join(command)}: {done.stderr.strip()}")
+    """Each container resolves the names of the containers in its networks."""
+    containers = {path.parent: json.loads(path.read_text()) for path in HOME.glob("*/facts")}
+    for directory, own in containers.items():
+        peers = [facts for facts in containers.values() if set(facts["networks"]) & set(own["networks"])]
+        lines = [f"{facts['address']} {name}\n" for facts in peers for name in dict.fromkeys([facts["hostname"], *facts["names"]])]
+        # Written in place, because the file is mounted into the container.
+        (directory / "hosts").write_text("".join(["127.0.0.1 localhost\n::1 localhost\n", *lines]))

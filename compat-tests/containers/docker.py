@@ -17,8 +17,10 @@ import sys
 import time
 from pathlib import Path
 
-from container import HOME, Container, Failed
-from images import image, parse
+from container import HOME, Container
+from dockerfiles import parse
+from images import TARGETS, image
+from mounts import Failed
 
 #: For a service to become healthy.
 SECONDS = 90
@@ -80,7 +82,7 @@ def start(project, name):
     command = create(project, name, of_image)
     container.start(command)
     for port in service.get("ports", []):
-        container.publish(f"{port.get('host_ip', '127.0.0.1')}:{port['published']}", port["target"])
+        container.publish(f"{port.get('host_ip', '0.0.0.0')}:{port['published']}", port["target"])
 
 
 def start_dependencies(project, service):
@@ -94,26 +96,26 @@ def create(project, name, of_image, arguments=None, container=None):
     """Makes the container of a service; what it is to run."""
     service = project["services"][name]
     (container or Container(name)).create(
-        {**of_image.environment, **(service.get("environment") or {})}, service.get("user", of_image.user),
-        names=[service[key] for key in ("hostname", "container_name") if key in service],
+        of_image, service.get("environment"), service.get("user"), service.get("hostname"), service.get("working_dir"),
+        names=[service.get("container_name", name)],
         networks=[project["networks"][network]["name"] for network in service["networks"]],
-        prepare=of_image.prepare,
-        mounts=[mounted(project, volume) for volume in service.get("volumes", [])],
+        mounts=[mounted(volume) for volume in service.get("volumes", [])],
         tmpfs=service.get("tmpfs", []), read_only=service.get("read_only", False),
     )
-    entrypoint = service.get("entrypoint") or of_image.entrypoint
-    return [*entrypoint, *(arguments or service.get("command") or of_image.command)]
+    # As in Docker, overriding the entry point discards the image's command.
+    if service.get("entrypoint") is not None:
+        return [*service["entrypoint"], *(arguments or service.get("command") or [])]
+    return [*of_image.entrypoint, *(arguments or service.get("command") or of_image.command)]
 
 
-def mounted(project, volume):
-    """Source, target and whether it is read-only."""
-    source = volume.get("source", "")
-    if volume["type"] == "volume":
-        source = HOME / "volumes" / source
-        source.mkdir(parents=True, exist_ok=True)
-    elif not Path(source).exists():
-        # Docker would make an empty directory in its place.
-        raise Failed(f"{source} is not there")
+def mounted(volume):
+    """A path or a volume name, the target, and whether it is read-only."""
+    source = volume["source"]
+    if volume["type"] != "volume":
+        source = Path(source)
+        if not source.exists():
+            # Docker would create an empty directory in its place.
+            raise Failed(f"{source} does not exist")
     return source, volume["target"], volume.get("read_only", False)
 
 
@@ -149,7 +151,7 @@ def run(project, options):
     command = create(project, options.service, image(project["services"][options.service]["image"]),
                      options.command, container)
     try:
-        return container.run(command).returncode
+        return container.run_foreground(command).returncode
     finally:
         container.remove()
 
@@ -169,7 +171,7 @@ def down(project, options):
         service, container = project["services"][name], Container(name)
         if container.exists:
             status = container.stop(seconds(service.get("stop_grace_period")))
-            if status != 0 and service["image"] == "pgqueue-gateway":
+            if status != 0 and service["image"] in TARGETS:
                 failures.append(f"{name} ended with {status}\n{tail(container)}")
             container.remove()
     subprocess.run(["rm", "-rf", HOME / "volumes"] if options.volumes else ["true"], check=True)

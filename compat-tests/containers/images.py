@@ -1,18 +1,17 @@
-"""What stands in for each image of docker/ and examples/: programs of this machine, at the places where the image has them."""
+"""The images of the Compose files. The gateway's are assembled from docker/Dockerfile; the others are replaced by
+programs of this machine, at the paths where the image has them."""
 
 import glob
 import json
 import os
-import subprocess
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Callable, Optional
 
-from container import Failed, bind
+from dockerfiles import WORK, stage
+from mounts import Failed, bind
 
 HERE = Path(__file__).resolve().parent
-WORK = Path(os.environ.get("COMPAT_WORK", HERE.parent.parent / ".dev" / "compat")).resolve() / "containers"
-DOCKERFILE = HERE.parent.parent / "docker" / "Dockerfile"
 JAVA = ["java", "-Xms64m", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 
 
@@ -23,12 +22,18 @@ class Image:
     environment: dict = field(default_factory=dict)
     user: Optional[str] = None
     healthcheck: Optional[list] = None
+    workdir: Optional[str] = None
+    volumes: list = field(default_factory=list)
+    #: The directories of its file system, lowest first. Without any, it is this machine's file system.
+    layers: list = field(default_factory=list)
     #: Puts its files into a root, given the environment that the service has.
     prepare: Callable = lambda root, environment: None
 
 
 def image(name):
     """Of a name such as `postgres:15`; None for what cannot run here."""
+    if name in TARGETS:
+        return assembled(TARGETS[name])
     repository = name.rpartition(":")[0] or name
     if repository not in IMAGES:
         raise Failed(f"no program of this machine is known for the image {name}")
@@ -36,14 +41,12 @@ def image(name):
     return make and make()
 
 
-def gateway():
-    """As the Dockerfile says; only the binary comes from the tests' build."""
-    stage = parse("dockerfile", DOCKERFILE)[-1]
-    target, = (to for source, to in stage["Copies"] if Path(source).name == "pgqueue-gateway")
-    binary = os.environ["GATEWAY"]
+def assembled(target):
+    """A stage of docker/Dockerfile; see `assemble` in namespaces.py."""
+    described, built = stage(target), json.loads(os.environ["ASSEMBLED_IMAGES"])[target]
     return Image(
-        stage["Entrypoint"], stage["Command"], stage["Env"], stage["User"], stage["Healthcheck"],
-        lambda root, _: bind(binary, root / target.lstrip("/") / "pgqueue-gateway", True),
+        described["Entrypoint"] or [], described["Command"], built["environment"], described["User"],
+        described["Healthcheck"], described["Workdir"], described["Volumes"] or [], built["layers"],
     )
 
 
@@ -54,7 +57,7 @@ def postgres():
     def prepare(root, _):
         bind(HERE / "postgres.sh", root / "usr/local/bin/docker-entrypoint.sh", True)
 
-    return Image(["bash", "/usr/local/bin/docker-entrypoint.sh"], ["postgres"], {"PATH": path}, prepare=prepare)
+    return Image(["bash", "/usr/local/bin/docker-entrypoint.sh"], ["postgres"], {"PATH": path, "LANG": "C.UTF-8"}, prepare=prepare)
 
 
 def kcat():
@@ -108,16 +111,20 @@ def datahub():
     return python(WORK.parent / "datahub" / "venv")
 
 
+#: The stages of docker/Dockerfile, by image name.
+TARGETS = {"pgqueue-gateway": "slim", "pgqueue-gateway:standalone": "standalone"}
 #: By repository. None: no package brings the program.
 IMAGES = {
     "acryldata/datahub-upgrade": datahub,
-    "pgqueue-gateway": gateway,
     "postgres": postgres,
     "edenhill/kcat": kcat,
     "python": python,
     "apache/kafka": apache_kafka,
     "confluentinc/cp-kafka-connect": kafka_connect,
     "confluentinc/cp-schema-registry": None,
+    "confluentinc/cp-zookeeper": None,
+    "wurstmeister/zookeeper": None,
+    "zookeeper": None,
     "prom/prometheus": prometheus,
     "grafana/grafana": None,
 }
@@ -132,11 +139,3 @@ def write_properties(path, environment, prefix, more):
     settings = {name[len(prefix):].lower().replace("_", "."): value
                 for name, value in environment.items() if name.startswith(prefix)}
     path.write_text("".join(f"{name}={value}\n" for name, value in {**more, **settings}.items()))
-
-
-def parse(kind, *paths):
-    """What Docker's own parsers make of a file (parse/main.go)."""
-    done = subprocess.run([WORK / "parse", kind, *paths], capture_output=True, encoding="utf-8", check=False)
-    if done.returncode != 0:
-        raise Failed(done.stderr.strip())
-    return json.loads(done.stdout)

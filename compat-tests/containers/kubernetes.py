@@ -38,7 +38,7 @@ def main(path):
 def start_postgres(url):
     of_image, container = image("postgres:15"), Container(url.hostname)
     environment = {"POSTGRES_USER": url.username, "POSTGRES_PASSWORD": url.password, "POSTGRES_DB": url.path[1:]}
-    container.create({**of_image.environment, **environment}, prepare=of_image.prepare)
+    container.create(of_image, environment)
     container.start([*of_image.entrypoint, *of_image.command])
     wait(lambda: container.run(["pg_isready", "-q", "-h", url.hostname]).returncode == 0, container)
 
@@ -55,9 +55,9 @@ def start_pod(stateful_set, number, secret):
     }
     of_image, container = image(description["image"]), Container(name)
     container.create(
-        {**of_image.environment, **variables(description["env"], fields, secret)}, of_image.user,
+        of_image, variables(description["env"], fields, secret), hostname=name,
         names=[f"{name}.{spec['serviceName']}.{NAMESPACE}.svc"],
-        prepare=of_image.prepare, read_only=security["readOnlyRootFilesystem"],
+        read_only=security["readOnlyRootFilesystem"],
     )
     container.start([*of_image.entrypoint, *of_image.command])
     return container
@@ -97,9 +97,11 @@ def answers(url):
 
 def metadata(nodes):
     """The brokers that the first node tells, once it knows all of them."""
+    client = Container("kcat")
+    client.create(image("edenhill/kcat"))
 
     def ask():
-        listed = nodes[0].run(["kcat", "-b", f"{nodes[0].name}:9092", "-L"], capture_output=True, encoding="utf-8").stdout
+        listed = client.run_foreground(["kcat", "-b", f"{nodes[0].name}:9092", "-L"], capture_output=True, encoding="utf-8").stdout
         return re.findall(r"^ +broker \d+ at (\S+)", listed, re.MULTILINE)
 
     wait(lambda: len(ask()) == len(nodes), nodes[0])

@@ -19,5 +19,4 @@ if [[ ! -s PG_VERSION ]]; then
   done
   "${as_postgres[@]}" pg_ctl -D . -w stop >/dev/null
 fi
-# All addresses would be those of the other containers too.
-exec "${as_postgres[@]}" "$@" -D . -c listen_addresses="$HOSTNAME" -c fsync=off
+exec "${as_postgres[@]}" "$@" -D . -c listen_addresses='*' -c fsync=off

@@ -13,6 +13,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/compose-spec/compose-go/v2/cli"
 	"github.com/moby/buildkit/frontend/dockerfile/instructions"
@@ -50,15 +51,28 @@ func compose(paths []string) (any, error) {
 	return options.LoadProject(context.Background())
 }
 
-// Of each stage what a container is started with. Its copies are pairs of source and destination.
+// A build stage: the instructions that create its files, and the settings that a container starts with.
 type stage struct {
+	Name        string
 	From        string
-	Copies      [][2]string
-	Env         map[string]string
+	Steps       []step
 	User        string
+	Workdir     string
+	Volumes     []string
 	Entrypoint  []string
 	Command     []string
 	Healthcheck []string
+}
+
+// An instruction of a stage. Variables are not expanded.
+type step struct {
+	Kind string
+	// run: the command. copy: the sources, then the destination. env: NAME=VALUE pairs.
+	Arguments []string
+	// copy: the source stage, or "" for the build context.
+	From string
+	// The instruction as written, including its flags.
+	Text string
 }
 
 func dockerfile(paths []string) (any, error) {
@@ -94,19 +108,27 @@ func dockerfile(paths []string) (any, error) {
 }
 
 func started(parsed instructions.Stage) stage {
-	out := stage{From: parsed.BaseName, Env: map[string]string{}}
+	out := stage{Name: parsed.Name, From: parsed.BaseName}
 	for _, command := range parsed.Commands {
+		next := step{Kind: strings.ToLower(command.Name()), Text: fmt.Sprint(command)}
 		switch command := command.(type) {
-		case *instructions.CopyCommand:
-			for _, source := range command.SourcePaths {
-				out.Copies = append(out.Copies, [2]string{source, command.DestPath})
+		case *instructions.RunCommand:
+			next.Arguments = command.CmdLine
+			if command.PrependShell {
+				next.Arguments = []string{"/bin/sh", "-c", strings.Join(command.CmdLine, " ")}
 			}
+		case *instructions.CopyCommand:
+			next.Arguments, next.From = append(command.SourcePaths, command.DestPath), command.From
 		case *instructions.EnvCommand:
 			for _, pair := range command.Env {
-				out.Env[pair.Key] = pair.Value
+				next.Arguments = append(next.Arguments, pair.Key+"="+pair.Value)
 			}
 		case *instructions.UserCommand:
 			out.User = command.User
+		case *instructions.WorkdirCommand:
+			out.Workdir = command.Path
+		case *instructions.VolumeCommand:
+			out.Volumes = append(out.Volumes, command.Volumes...)
 		case *instructions.EntrypointCommand:
 			out.Entrypoint = command.CmdLine
 		case *instructions.CmdCommand:
@@ -114,6 +136,7 @@ func started(parsed instructions.Stage) stage {
 		case *instructions.HealthCheckCommand:
 			out.Healthcheck = command.Health.Test
 		}
+		out.Steps = append(out.Steps, next)
 	}
 	return out
 }
