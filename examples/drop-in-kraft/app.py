@@ -1,7 +1,8 @@
-"""Produces five orders, reads them in a consumer group, commits the offsets and prints the orders."""
+"""Produces five orders, reads them in a consumer group, stores them in PostgreSQL and prints them."""
 
 import os
 
+import psycopg
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
@@ -22,6 +23,8 @@ while len(orders) < 5:
     message = consumer.poll(1)
     if message and not message.error():
         orders.append(f"{message.key().decode()}: {message.value().decode()}")
+with psycopg.connect(os.environ["DATABASE_URL"]) as database:
+    database.execute("CREATE TABLE orders AS SELECT unnest(%s::text[]) AS description", [orders])
 consumer.commit(asynchronous=False)
 consumer.close()
 print("\n".join(sorted(orders)))

@@ -1,7 +1,22 @@
-# The stack from before.yaml, with the gateway as the `broker` service. To use an existing PostgreSQL server, change
-# the database URL and remove the `postgres` service and its `depends_on` entry.
+# A broker with ZooKeeper, Schema Registry, Kafka Connect and an application's database.
 
 services:
+  zookeeper:
+    image: confluentinc/cp-zookeeper:7.9.1
+    environment:
+      ZOOKEEPER_CLIENT_PORT: 2181
+
+  broker:
+    image: pgqueue-gateway:standalone
+    depends_on:
+      zookeeper:
+        condition: service_started
+    environment:
+      KAFKA_BROKER_ID: 1
+      KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181
+      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://broker:9092
+      KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: 1
+
   postgres:
     image: postgres:15
     environment:
@@ -10,18 +25,6 @@ services:
       test: [CMD, pg_isready, -q, -h, postgres]
       interval: 1s
       retries: 60
-
-  broker:
-    image: pgqueue-gateway
-    build:
-      context: ../..
-      dockerfile: docker/Dockerfile
-    depends_on:
-      postgres:
-        condition: service_healthy
-    environment:
-      PGQUEUE_GATEWAY_DATABASE_URL: postgres://postgres:postgres@postgres/postgres
-      PGQUEUE_GATEWAY_ADVERTISE: broker:9092
 
   schema-registry:
     image: confluentinc/cp-schema-registry:7.9.1

@@ -1,4 +1,4 @@
-# A Kafka broker with ZooKeeper, Schema Registry and Kafka Connect.
+# A broker with ZooKeeper, Schema Registry, Kafka Connect and an application's database.
 
 services:
   zookeeper:
@@ -16,6 +16,15 @@ services:
       KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://broker:9092
       KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: 1
+
+  postgres:
+    image: postgres:15
+    environment:
+      POSTGRES_PASSWORD: postgres
+    healthcheck:
+      test: [CMD, pg_isready, -q, -h, postgres]
+      interval: 1s
+      retries: 60
 
   schema-registry:
     image: confluentinc/cp-schema-registry:7.9.1

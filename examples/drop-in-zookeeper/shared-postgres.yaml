@@ -1,0 +1,6 @@
+# Use this file after after.yaml to store the topics in the application's database.
+
+services:
+  broker:
+    environment:
+      PGQUEUE_GATEWAY_DATABASE_URL: postgres://postgres:postgres@postgres/postgres
