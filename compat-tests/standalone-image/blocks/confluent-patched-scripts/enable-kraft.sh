@@ -1,0 +1,6 @@
+#!/bin/sh
+set -e
+cd /etc/confluent/docker
+sed -i /KAFKA_ZOOKEEPER_CONNECT/d configure
+sed -i /zk-ready/d ensure
+echo 'kafka-storage format --ignore-formatted --cluster-id=Zm9ybWF0dGVkLWNsdXN0ZQ -c /etc/kafka/kafka.properties' >>ensure
