@@ -5,7 +5,7 @@ use std::{
     fs::{self, OpenOptions, Permissions},
     hash::{DefaultHasher, Hash, Hasher},
     io::{self, Write},
-    os::unix::fs::{OpenOptionsExt, PermissionsExt, symlink},
+    os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown, symlink},
     path::{Path, PathBuf},
 };
 
@@ -81,6 +81,9 @@ pub(crate) fn write_url(path: &Path, url: &str) -> Result<(), Failure> {
     let written =
         OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path).and_then(|mut file| {
             file.set_permissions(Permissions::from_mode(0o600))?;
+            // Root may run a container's first start, and the directory's owner the next.
+            let dir = fs::metadata(path.parent().unwrap_or(path))?;
+            fchown(&file, Some(dir.uid()), None)?;
             writeln!(file, "{url}")
         });
     written.map_err(|error| Failure::failed(format!("cannot write {}: {error}", path.display())))

@@ -55,6 +55,10 @@ pub(crate) struct StandaloneOptions {
     #[arg(long, value_name = "DIR")]
     postgres_socket_dir: Option<PathBuf>,
 
+    /// Run only the built-in PostgreSQL server, without the gateway, for example to restore a dump
+    #[arg(long)]
+    postgres_only: bool,
+
     /// Use the built-in PostgreSQL server even if the Kafka settings describe a cluster of several brokers
     #[arg(long)]
     single_broker: bool,
@@ -67,15 +71,16 @@ pub(crate) async fn run(mut options: StandaloneOptions, kafka: KafkaConfig) -> R
     let mut signals = Signals::new()?;
     if kafka.is_controller_only {
         info!("process.roles is controller, and the gateway needs no controller; idling until shutdown");
-        service_manager::notify("READY=1");
-        signals.next().await;
-        return Ok(());
+        return idle(&mut signals).await;
     }
     avoid_busy_http_port(&mut options.config.server.http_listen);
     let node_id = options.config.server.node_id;
     let dir = data_dir::choose(options.data_dir.as_deref(), &kafka.log_dirs);
     // An unset ${VARIABLE} in a Compose file is empty.
     if options.config.store.postgres.database_url.as_ref().is_some_and(|url| !url.trim().is_empty()) {
+        if options.postgres_only {
+            return Err(Failure::refused("--postgres-only conflicts with a database URL; unset one of them"));
+        }
         if local_postgres::SupervisedPostgres::exists(&dir) {
             warn!(dir = %dir.display(), "using the database URL; the built-in PostgreSQL server's data is not copied");
         }
@@ -93,10 +98,23 @@ pub(crate) async fn run(mut options: StandaloneOptions, kafka: KafkaConfig) -> R
         )));
     }
     let Some(mut server) = postgres::start(&dir, &mut options, &mut signals).await? else { return Ok(()) };
+    let serve = async {
+        if options.postgres_only {
+            info!("--postgres-only is set; not accepting Kafka connections");
+            return idle(&mut signals).await;
+        }
+        serve::run_with(options.config, &mut signals, async |handle| announce(handle, node_id).await).await
+    };
     tokio::select! {
-        served = serve::run_with(options.config, &mut signals, async |handle| announce(handle, node_id).await) => served,
+        served = serve => served,
         failure = postgres::exit_of(&mut server) => Err(failure),
     }
+}
+
+async fn idle(signals: &mut Signals) -> Result<(), Failure> {
+    service_manager::notify("READY=1");
+    signals.next().await;
+    Ok(())
 }
 
 /// Prints the phrases of Kafka's log that Testcontainers and start scripts wait for, once clients can be served.

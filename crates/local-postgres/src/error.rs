@@ -49,12 +49,12 @@ pub enum Error {
     #[error(
         "{dir} contains data of PostgreSQL {stored}, but the installed version is {installed}. Nothing was changed. To \
          upgrade:\n  \
-         1. Start the previous image or PostgreSQL {stored} again, stop the clients, and run: pg_dump -Fc -n queue -f \
-         queue.dump \"$(cat {dir}/url)\"\n  \
+         1. Start the previous image or PostgreSQL {stored} with PGQUEUE_GATEWAY_POSTGRES_ONLY=true, and run: \
+         pg_dump -Fc -f queue.dump \"$(cat {dir}/url)\"\n  \
          2. Stop it and move {dir} away.\n  \
-         3. Start this version once with --schema unused, and run: pg_restore -d \"$(cat {dir}/url)\" queue.dump\n  \
-         4. Restart without that option.\n\
-         pg_upgrade on {dir}/data also works. See docs/standalone.md#upgrading-postgresql",
+         3. Start this version with the same variable, and run: pg_restore -d \"$(cat {dir}/url)\" queue.dump\n  \
+         4. Restart without the variable.\n\
+         See docs/standalone.md#upgrading-postgresql",
         dir = dir.display()
     )]
     OtherVersion {

@@ -13,6 +13,7 @@
 mod error;
 mod os_user;
 mod programs;
+mod publish;
 mod supervised;
 
 pub use error::Error;
@@ -21,6 +22,7 @@ pub use supervised::{Endpoints, SupervisedPostgres};
 
 use os_user::OsUser;
 use programs::Programs;
+use publish::{DATA, UNFINISHED, publish};
 use std::fs::{self, File, Permissions, TryLockError};
 use std::io::{self, Read};
 use std::net::TcpListener;
@@ -111,7 +113,9 @@ impl LocalPostgres {
             let path = dir.join("password");
             fs::read_to_string(&path).map_err(|e| Error::io(path, e))?.trim().to_owned()
         } else {
-            initialise(standby_of, &dir, &settings, &user, &programs, Stdio::null())?
+            let password = initialise(standby_of, &dir, &user, &programs, Stdio::null())?;
+            publish(&dir, settings.fsync)?;
+            password
         };
         let mut server = LocalPostgres { dir, settings, user, programs, port: 0, password, _lock: lock, guard: None };
         server.take_over_or_launch()?;
@@ -230,7 +234,7 @@ impl LocalPostgres {
             }
         }
         lines.extend(self.settings.extra.iter().cloned());
-        write_settings(&self.dir, &lines, &self.user)
+        write_settings(&self.dir.join(DATA), &lines, &self.user)
     }
 
     /// Empty (no socket) when the path is too long for one.
@@ -275,10 +279,10 @@ impl Drop for LocalPostgres {
 }
 
 /// Replaces the file that `postgresql.conf` includes.
-fn write_settings(dir: &Path, settings: &[(String, String)], user: &OsUser) -> Result<(), Error> {
+fn write_settings(data: &Path, settings: &[(String, String)], user: &OsUser) -> Result<(), Error> {
     let text: String =
         settings.iter().map(|(name, value)| format!("{name} = '{}'\n", value.replace('\'', "''"))).collect();
-    let path = dir.join("data/local.conf");
+    let path = data.join("local.conf");
     fs::write(&path, text).map_err(|e| Error::io(&path, e))?;
     user.own(&path)
 }
@@ -303,28 +307,28 @@ fn lock(dir: &Path) -> Result<File, Error> {
     }
 }
 
-/// `initdb` with the include of our settings, or a copy of another cluster, and the password, which is returned. Made
-/// apart and then renamed: what an interrupted `initdb` leaves behind is never taken for a cluster.
+/// `initdb` with the include of our settings, or a copy of another cluster, and the password, which is returned. The
+/// cluster is neither flushed nor in its final place until [`publish()`].
 fn initialise(
     standby_of: Option<&LocalPostgres>,
     dir: &Path,
-    settings: &Settings,
     user: &OsUser,
     programs: &Programs,
     stdin: Stdio,
 ) -> Result<String, Error> {
-    let unfinished = dir.join("data.unfinished");
+    let unfinished = dir.join(UNFINISHED);
     if unfinished.exists() {
         fs::remove_dir_all(&unfinished).map_err(|e| Error::io(&unfinished, e))?;
     }
     let password = standby_of.map_or_else(random_password, |primary| Ok(primary.password.clone()))?;
     let password_file = dir.join("password");
     fs::write(&password_file, &password).map_err(|e| Error::io(&password_file, e))?;
+    File::open(&password_file).and_then(|file| file.sync_all()).map_err(|e| Error::io(&password_file, e))?;
     fs::set_permissions(&password_file, Permissions::from_mode(0o600)).map_err(|e| Error::io(&password_file, e))?;
     user.own(&password_file)?;
     let program = if standby_of.is_some() { "pg_basebackup" } else { "initdb" };
     let mut command = user.command(&programs.path(program), dir);
-    command.args(if settings.fsync { None } else { Some("--no-sync") }).arg("--pgdata").arg(&unfinished);
+    command.arg("--no-sync").arg("--pgdata").arg(&unfinished);
     match standby_of {
         Some(primary) => {
             command.args(["--write-recovery-conf", "--checkpoint=fast", "--dbname", &primary.url()]);
@@ -342,19 +346,8 @@ fn initialise(
         let mut text = fs::read_to_string(&configuration).map_err(|e| Error::io(&configuration, e))?;
         text.push_str("\ninclude 'local.conf'\n");
         fs::write(&configuration, text).map_err(|e| Error::io(&configuration, e))?;
-        sync(&configuration, settings)?;
     }
-    let data = dir.join("data");
-    fs::rename(&unfinished, &data).map_err(|e| Error::io(&data, e))?;
-    sync(dir, settings)?;
     Ok(password)
-}
-
-fn sync(path: &Path, settings: &Settings) -> Result<(), Error> {
-    if !settings.fsync {
-        return Ok(());
-    }
-    File::open(path).and_then(|file| file.sync_all()).map_err(|e| Error::io(path, e))
 }
 
 /// 128 bits, as 32 hexadecimal digits.

@@ -21,8 +21,8 @@ impl OsUser {
         if !is_root() {
             return Ok(OsUser::Ourselves);
         }
-        let passwd = fs::read_to_string("/etc/passwd").map_err(|e| Error::io("/etc/passwd", e))?;
-        ["postgres", "nobody"].iter().find_map(|name| look_up(&passwd, name)).ok_or(Error::NoUnprivilegedUser)
+        let user = ["postgres", "nobody"].iter().find_map(|name| User::from_name(name).ok()?);
+        user.map(OsUser::from).ok_or(Error::NoUnprivilegedUser)
     }
 
     /// Like [`OsUser::for_server`], but root prefers the owner of `dir`, or of its parent if `dir` does not exist yet.
@@ -31,7 +31,7 @@ impl OsUser {
         let owner = fs::metadata(dir).or_else(|_| fs::metadata(dir.parent().unwrap_or(dir)));
         let Some(owner) = owner.ok().filter(|owner| is_root() && owner.uid() != 0) else { return Self::for_server() };
         match User::from_uid(Uid::from_raw(owner.uid())) {
-            Ok(Some(user)) => Ok(OsUser::Other { name: user.name, uid: owner.uid(), gid: user.gid.as_raw() }),
+            Ok(Some(user)) => Ok(user.into()),
             // Only initdb needs the user's name.
             _ if dir.join("data").exists() => {
                 Ok(OsUser::Other { name: owner.uid().to_string(), uid: owner.uid(), gid: owner.gid() })
@@ -85,28 +85,8 @@ pub fn is_root() -> bool {
     Uid::effective().is_root()
 }
 
-/// passwd(5): `name:password:uid:gid:…`.
-fn look_up(passwd: &str, wanted: &str) -> Option<OsUser> {
-    passwd.lines().find_map(|line| {
-        let mut fields = line.split(':');
-        let name = fields.next()?;
-        let uid = fields.nth(1)?.parse().ok()?;
-        let gid = fields.next()?.parse().ok()?;
-        (name == wanted).then(|| OsUser::Other { name: name.to_owned(), uid, gid })
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn users_are_looked_up_by_their_whole_name() {
-        let passwd = "root:x:0:0::/root:/bin/sh\npostgres2:x:7:8::/:/bin/sh\npostgres:x:104:110::/:/bin/sh\n";
-        match look_up(passwd, "postgres") {
-            Some(OsUser::Other { uid, gid, .. }) => assert_eq!((uid, gid), (104, 110)),
-            other => panic!("{other:?}"),
-        }
-        assert!(look_up(passwd, "nobody").is_none());
+impl From<User> for OsUser {
+    fn from(user: User) -> OsUser {
+        OsUser::Other { name: user.name, uid: user.uid.as_raw(), gid: user.gid.as_raw() }
     }
 }

@@ -1,27 +1,23 @@
 //! A PostgreSQL server that runs as a child process, for `pgqueue-gateway standalone`.
 
 mod leftovers;
+mod process;
 
 use std::{
     fs::{self, File, Permissions},
-    io::{BufRead, BufReader},
+    io::Write,
     net::SocketAddr,
-    os::unix::{
-        fs::{DirBuilderExt, PermissionsExt},
-        process::CommandExt,
-    },
+    os::unix::fs::{DirBuilderExt, PermissionsExt},
     path::{Path, PathBuf},
-    process::{Child, ChildStderr, Stdio},
-    thread::{self, JoinHandle},
 };
 
-use nix::{
-    sys::signal::{Signal, kill},
-    unistd::Pid,
-};
-
+use self::process::Process;
 use crate::{
-    Error, LONGEST_SOCKET_DIR, Settings, initialise, lock, os_user::OsUser, prepare_dir, programs::Programs,
+    Error, LONGEST_SOCKET_DIR, initialise, lock,
+    os_user::OsUser,
+    prepare_dir,
+    programs::Programs,
+    publish::{DATA, UNFINISHED, publish},
     random_password, write_settings,
 };
 
@@ -40,13 +36,21 @@ pub struct Endpoints {
 /// Dropping it shuts the server down and waits for that.
 #[derive(Debug)]
 pub struct SupervisedPostgres {
+    // Declared first, so that the server stops before its directories are released.
+    process: Process,
+    is_provisional: bool,
+    installation: Installation,
+}
+
+#[derive(Debug)]
+struct Installation {
     dir: PathBuf,
+    programs: Programs,
+    user: OsUser,
+    tcp: Option<SocketAddr>,
     socket_dir: PathBuf,
     has_temporary_socket_dir: bool,
-    port: u16,
-    child: Child,
-    /// Returns the server's last FATAL or PANIC line.
-    log_reader: Option<JoinHandle<Option<String>>>,
+    log: fn(&str),
     _lock: File,
 }
 
@@ -54,10 +58,11 @@ impl SupervisedPostgres {
     /// Whether `dir` contains a database.
     #[must_use]
     pub fn exists(dir: &Path) -> bool {
-        dir.join("data").exists()
+        dir.join(DATA).exists()
     }
 
-    /// Creates the database in `dir` if necessary and launches the server. `log` receives each line of its log.
+    /// Launches the server, on a [provisional](Self::is_provisional) database if `dir` has none yet. `log` receives
+    /// each line of the server's log.
     ///
     /// # Errors
     /// PostgreSQL is missing or has another major version than the data, or the directory is unusable or in use.
@@ -65,28 +70,35 @@ impl SupervisedPostgres {
         let programs = programs_for(dir)?;
         let user = OsUser::for_directory(dir)?;
         let dir = prepare_dir(dir, &user)?;
-        let owner_lock = lock(&dir)?;
+        let _lock = lock(&dir)?;
         user.own(&dir.join("lock"))?;
-        let process_lock = leftovers::stop_processes(&dir, &user)?;
-        if !Self::exists(&dir) {
-            let inherited = process_lock.try_clone().map_err(|error| Error::io(&dir, error))?;
-            initialise(None, &dir, &Settings::default(), &user, &programs, inherited.into())?;
+        let is_provisional = !Self::exists(&dir);
+        if is_provisional {
+            initialise(None, &dir, &user, &programs, leftovers::stop_processes(&dir, &user)?.into())?;
         }
-        let data = dir.join("data");
-        // Kubernetes adds group permissions to volumes, and PostgreSQL rejects them.
-        fs::set_permissions(&data, Permissions::from_mode(0o700)).map_err(|error| Error::io(&data, error))?;
         let (socket_dir, has_temporary_socket_dir) = prepare_socket_dir(&dir, endpoints, &user)?;
-        let port = endpoints.tcp.map_or(DEFAULT_PORT, |address| address.port());
-        leftovers::remove_lock_files(&data, &socket_dir, port)?;
-        configure(&dir, endpoints.tcp, &socket_dir, port, &user)?;
+        let tcp = endpoints.tcp;
+        let installation = Installation { dir, programs, user, tcp, socket_dir, has_temporary_socket_dir, log, _lock };
+        Ok(Self { process: installation.launch(is_provisional)?, is_provisional, installation })
+    }
 
-        let program = programs.path("postgres");
-        let mut command = user.command(&program, &dir);
-        // In its own process group, the server does not receive Ctrl-C before the gateway has written its last records.
-        command.arg("-D").arg(&data).stdin(process_lock).stdout(Stdio::null()).stderr(Stdio::piped()).process_group(0);
-        let mut child = command.spawn().map_err(|error| Error::io(program, error))?;
-        let log_reader = child.stderr.take().map(|output| thread::spawn(move || forward_log(output, log)));
-        Ok(Self { dir, socket_dir, has_temporary_socket_dir, port, child, log_reader, _lock: owner_lock })
+    /// A provisional database runs without `fsync`, so that creating a schema is fast. It is discarded unless
+    /// [`Self::make_durable`] is called.
+    #[must_use]
+    pub fn is_provisional(&self) -> bool {
+        self.is_provisional
+    }
+
+    /// Stops a provisional server, flushes its files and launches it again with `fsync`.
+    ///
+    /// # Errors
+    /// The server did not shut down cleanly, or a file cannot be written.
+    pub fn make_durable(&mut self) -> Result<(), Error> {
+        self.process.stop()?;
+        publish(&self.installation.dir, true)?;
+        self.is_provisional = false;
+        self.process = self.installation.launch(false)?;
+        Ok(())
     }
 
     /// The superuser's connection URL, through the Unix socket.
@@ -97,42 +109,83 @@ impl SupervisedPostgres {
             _ if byte.is_ascii_alphanumeric() => char::from(*byte).to_string(),
             _ => format!("%{byte:02X}"),
         };
-        let host: String = self.socket_dir.as_os_str().as_encoded_bytes().iter().map(encode).collect();
-        format!("postgres:///postgres?host={host}&port={}&user=postgres&sslmode=disable", self.port)
+        let host: String = self.installation.socket_dir.as_os_str().as_encoded_bytes().iter().map(encode).collect();
+        format!("postgres:///postgres?host={host}&port={}&user=postgres&sslmode=disable", self.installation.port())
     }
 
     #[must_use]
     pub fn dir(&self) -> &Path {
-        &self.dir
+        &self.installation.dir
     }
 
     /// Whether the server has finished starting, including crash recovery.
     #[must_use]
     pub fn is_ready(&self) -> bool {
-        let status = fs::read_to_string(self.dir.join("data/postmaster.pid")).unwrap_or_default();
+        let status =
+            fs::read_to_string(self.installation.data(self.is_provisional).join("postmaster.pid")).unwrap_or_default();
         status.lines().nth(7).is_some_and(|line| line.trim() == "ready")
     }
 
     /// # Errors
     /// The server has exited.
     pub fn check_running(&mut self) -> Result<(), Error> {
-        let Some(status) = self.child.try_wait().map_err(|error| Error::io("postgres", error))? else { return Ok(()) };
-        // After a signal, the server's children can keep the log open, and the log does not have the reason.
-        let reason = self.log_reader.take().filter(|_| status.code() == Some(1)).and_then(|log| log.join().ok()?);
-        Err(Error::Exited(reason.unwrap_or_else(|| status.to_string())))
+        self.process.check_running()
     }
 }
 
-impl Drop for SupervisedPostgres {
-    fn drop(&mut self) {
-        // SIGINT requests a fast shutdown, which ends with a checkpoint.
-        if matches!(self.child.try_wait(), Ok(None))
-            && kill(Pid::from_raw(self.child.id().cast_signed()), Signal::SIGINT).is_ok()
-            && self.child.wait().is_ok_and(|status| status.success())
-            && let Some(log_reader) = self.log_reader.take()
-        {
-            let _ = log_reader.join();
+impl Installation {
+    fn data(&self, is_provisional: bool) -> PathBuf {
+        self.dir.join(if is_provisional { UNFINISHED } else { DATA })
+    }
+
+    fn port(&self) -> u16 {
+        self.tcp.map_or(DEFAULT_PORT, |address| address.port())
+    }
+
+    fn launch(&self, is_provisional: bool) -> Result<Process, Error> {
+        let data = self.data(is_provisional);
+        let process_lock = leftovers::stop_processes(&self.dir, &self.user)?;
+        leftovers::remove_lock_files(&data, &self.socket_dir, self.port())?;
+        // Kubernetes adds group permissions to volumes, and PostgreSQL rejects them.
+        fs::set_permissions(&data, Permissions::from_mode(0o700)).map_err(|error| Error::io(&data, error))?;
+        self.configure(&data, self.tcp.filter(|_| !is_provisional))?;
+        let mut command = self.user.command(&self.programs.path("postgres"), &self.dir);
+        command.arg("-D").arg(&data).stdin(process_lock);
+        if is_provisional {
+            command.args(["-c", "fsync=off"]);
         }
+        Process::spawn(command, if is_provisional { |_| {} } else { self.log })
+    }
+
+    fn configure(&self, data: &Path, tcp: Option<SocketAddr>) -> Result<(), Error> {
+        let addresses = match tcp.map(|address| address.ip()) {
+            Some(ip) if ip.is_ipv6() && ip.is_unspecified() => "*".to_owned(),
+            Some(ip) => ip.to_string(),
+            None => String::new(),
+        };
+        let settings = [
+            ("listen_addresses", addresses),
+            ("port", self.port().to_string()),
+            ("unix_socket_directories", format!("\"{}\"", self.socket_dir.display())),
+            // Connections through the socket need no password, so only its owner and root may use it.
+            ("unix_socket_permissions", "0700".to_owned()),
+            // The gateway's log adds the time.
+            ("log_line_prefix", String::new()),
+        ];
+        write_settings(data, &settings.map(|(name, value)| (name.to_owned(), value)), &self.user)?;
+        let path = data.join("pg_hba.conf");
+        let allow_remote_clients = || {
+            if tcp.is_none() || fs::read_to_string(&path)?.contains(REMOTE_ACCESS) {
+                return Ok(());
+            }
+            writeln!(File::options().append(true).open(&path)?, "\n{REMOTE_ACCESS}")
+        };
+        allow_remote_clients().map_err(|error| Error::io(&path, error))
+    }
+}
+
+impl Drop for Installation {
+    fn drop(&mut self) {
         if self.has_temporary_socket_dir {
             let _ = fs::remove_dir_all(&self.socket_dir);
         }
@@ -167,40 +220,4 @@ fn prepare_socket_dir(dir: &Path, endpoints: &Endpoints, user: &OsUser) -> Resul
         user.own(&path)?;
     }
     Ok((path, is_temporary))
-}
-
-fn configure(dir: &Path, tcp: Option<SocketAddr>, socket_dir: &Path, port: u16, user: &OsUser) -> Result<(), Error> {
-    let addresses = match tcp.map(|address| address.ip()) {
-        Some(ip) if ip.is_ipv6() && ip.is_unspecified() => "*".to_owned(),
-        Some(ip) => ip.to_string(),
-        None => String::new(),
-    };
-    let settings = [
-        ("listen_addresses", addresses),
-        ("port", port.to_string()),
-        ("unix_socket_directories", format!("\"{}\"", socket_dir.display())),
-        // Connections through the socket need no password, so only its owner and root may use it.
-        ("unix_socket_permissions", "0700".to_owned()),
-        // The gateway's log adds the time.
-        ("log_line_prefix", String::new()),
-    ];
-    write_settings(dir, &settings.map(|(name, value)| (name.to_owned(), value)), user)?;
-    let path = dir.join("data/pg_hba.conf");
-    let rules = fs::read_to_string(&path).map_err(|error| Error::io(&path, error))?;
-    if tcp.is_some() && !rules.contains(REMOTE_ACCESS) {
-        fs::write(&path, format!("{rules}\n{REMOTE_ACCESS}\n")).map_err(|error| Error::io(&path, error))?;
-    }
-    Ok(())
-}
-
-fn forward_log(output: ChildStderr, log: fn(&str)) -> Option<String> {
-    let mut last_fatal = None;
-    for line in BufReader::new(output).split(b'\n').map_while(Result::ok) {
-        let line = String::from_utf8_lossy(&line);
-        log(&line);
-        if line.contains("FATAL:") || line.contains("PANIC:") {
-            last_fatal = Some(line.into_owned());
-        }
-    }
-    last_fatal
 }

@@ -24,17 +24,24 @@ pub(super) async fn start(
     info!(dir = %dir.display(), "no database URL is set; starting the built-in PostgreSQL server");
     data_dir::prepare_log_dir(dir).map_err(|source| failure(Error::Io { path: dir.to_owned(), source }))?;
     let mut server = block_in_place(|| SupervisedPostgres::spawn(dir, &endpoints, log)).map_err(failure)?;
-    // Crash recovery can take long, so there is no timeout.
-    while !server.is_ready() {
-        server.check_running().map_err(failure)?;
-        tokio::select! {
-            () = sleep(POLL_INTERVAL) => {}
-            _ = signals.next() => return Ok(None),
-        }
-    }
-    dev::write_url(&server.dir().join("url"), &server.url())?;
     let database = &mut options.config.store.postgres;
     database.database_url = Some(server.url());
+    if server.is_provisional() {
+        if !wait_until_ready(&mut server, signals).await? {
+            return Ok(None);
+        }
+        if !options.postgres_only && !options.config.server.no_migrate {
+            let store = migrate::connect(database)?;
+            let migrated = store.schema.migrate().await;
+            store.close().await;
+            migrated.map_err(Failure::failed)?;
+        }
+        block_in_place(|| server.make_durable()).map_err(failure)?;
+    }
+    if !wait_until_ready(&mut server, signals).await? {
+        return Ok(None);
+    }
+    dev::write_url(&server.dir().join("url"), &server.url())?;
     if let Some(password) = &options.postgres_password {
         let store = migrate::connect(database)?;
         let changed = store.security.set_own_password(password.expose()).await;
@@ -42,6 +49,18 @@ pub(super) async fn start(
         changed.map_err(|error| Failure::failed(format!("cannot set --postgres-password: {error}")))?;
     }
     Ok(Some(server))
+}
+
+/// Returns `false` after a signal. Crash recovery can take long, so there is no timeout.
+async fn wait_until_ready(server: &mut SupervisedPostgres, signals: &mut Signals) -> Result<bool, Failure> {
+    while !server.is_ready() {
+        server.check_running().map_err(failure)?;
+        tokio::select! {
+            () = sleep(POLL_INTERVAL) => {}
+            _ = signals.next() => return Ok(false),
+        }
+    }
+    Ok(true)
 }
 
 /// Waits until the server exits by itself.

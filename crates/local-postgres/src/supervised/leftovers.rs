@@ -17,7 +17,11 @@ use nix::{
     unistd::Pid,
 };
 
-use crate::{Error, os_user::OsUser};
+use crate::{
+    Error,
+    os_user::OsUser,
+    publish::{DATA, UNFINISHED},
+};
 
 const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -44,7 +48,8 @@ pub(super) fn stop_processes(dir: &Path, user: &OsUser) -> Result<File, Error> {
 }
 
 fn postmaster(dir: &Path) -> Option<Pid> {
-    let status = fs::read_to_string(dir.join("data/postmaster.pid")).ok()?;
+    let status =
+        [DATA, UNFINISHED].iter().find_map(|data| fs::read_to_string(dir.join(data).join("postmaster.pid")).ok())?;
     status.lines().next()?.parse().ok().filter(|id| *id > 1).map(Pid::from_raw)
 }
 

@@ -1,0 +1,65 @@
+//! Completes a new database cluster.
+//!
+//! A cluster is created in `data.unfinished` and renamed when it is complete, so an interrupted attempt is never
+//! mistaken for a cluster.
+
+use std::{
+    fs::{self, File},
+    io,
+    path::{Path, PathBuf},
+    thread,
+};
+
+use crate::Error;
+
+pub(crate) const DATA: &str = "data";
+pub(crate) const UNFINISHED: &str = "data.unfinished";
+
+/// File systems combine concurrent flushes into one journal commit. `initdb` flushes its 1,000 files one at a time.
+const FLUSH_THREADS: usize = 64;
+
+/// Renames the unfinished cluster. With `flush`, the cluster is on disk before it has its final name.
+pub(crate) fn publish(dir: &Path, flush: bool) -> Result<(), Error> {
+    let (unfinished, data) = (dir.join(UNFINISHED), dir.join(DATA));
+    let rename = || {
+        if flush {
+            flush_tree(&unfinished)?;
+        }
+        fs::rename(&unfinished, &data)?;
+        // The parent may be closed to us, but then we did not create `dir` in it.
+        let parent = dir.parent().filter(|parent| File::open(parent).is_ok());
+        [dir].into_iter().chain(parent).filter(|_| flush).try_for_each(flush_one)
+    };
+    rename().map_err(|error| Error::io(&data, error))
+}
+
+fn flush_tree(root: &Path) -> io::Result<()> {
+    let mut paths = Vec::new();
+    list(root.to_owned(), &mut paths)?;
+    thread::scope(|scope| {
+        let shares = paths.chunks(paths.len().div_ceil(FLUSH_THREADS));
+        let threads: Vec<_> =
+            shares.map(|share| scope.spawn(|| share.iter().try_for_each(|path| flush_one(path)))).collect();
+        threads
+            .into_iter()
+            .try_for_each(|thread| thread.join().unwrap_or_else(|_| Err(io::Error::other("flush failed"))))
+    })
+}
+
+fn list(path: PathBuf, paths: &mut Vec<PathBuf>) -> io::Result<()> {
+    if path.is_dir() {
+        for entry in fs::read_dir(&path)? {
+            list(entry?.path(), paths)?;
+        }
+    }
+    paths.push(path);
+    Ok(())
+}
+
+fn flush_one(path: &Path) -> io::Result<()> {
+    match File::open(path)?.sync_all() {
+        // Some file systems cannot flush a directory. PostgreSQL ignores that too.
+        Err(error) if error.kind() == io::ErrorKind::InvalidInput && path.is_dir() => Ok(()),
+        flushed => flushed,
+    }
+}
