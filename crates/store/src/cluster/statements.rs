@@ -77,8 +77,8 @@ statements! {
     /// → cluster_id.
     cluster_id: "SELECT cluster_id FROM {kafka_cluster}";
 
-    /// ($1 cluster ID). The leader epoch is 0 until the first gateway registers.
-    initialize_cluster_id: "UPDATE {kafka_cluster} SET cluster_id = $1 WHERE leader_epoch = 0 AND cluster_id <> $1";
+    /// ($1 cluster ID). There are no leaders until the first gateway registers; the last one to leave remains.
+    initialize_cluster_id: "UPDATE {kafka_cluster} SET cluster_id = $1 WHERE leaders = '{}' AND cluster_id <> $1";
 
     /// → producer_id.
     next_producer_id: "SELECT {kafka_new_producer_id}() AS producer_id";

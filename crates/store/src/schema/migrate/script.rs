@@ -192,7 +192,7 @@ mod tests {
     fn a_change_of_the_functions_is_another_revision() {
         let all: String = REPEATABLE.iter().map(Script::checksum).collect();
         let now = Sha256::digest(all).iter().take(8).map(|byte| format!("{byte:02x}")).collect::<String>();
-        assert_eq!((REVISION, now.as_str()), (3, "af13042ce5be1617"), "raise REVISION, and put both here");
+        assert_eq!((REVISION, now.as_str()), (4, "b2ae37a77481a2b1"), "raise REVISION, and put both here");
     }
 
     #[test]
