@@ -46,8 +46,9 @@ impl Sources<'_> {
         if let Some(id) = self.variables.get("CLUSTER_ID") {
             insert(settings, "cluster.id", id, "CLUSTER_ID".to_owned());
         }
-        // Kubernetes creates variables such as KAFKA_PORT for a Service named kafka.
-        let variables = self.variables.iter().filter(|(name, _)| !service_links::is_link(name, self.variables));
+        // Kubernetes creates variables such as KAFKA_PORT for a Service named kafka. Images set KAFKA_HOME.
+        let is_setting = |name: &str| name != "KAFKA_HOME" && !service_links::is_link(name, self.variables);
+        let variables = self.variables.iter().filter(|(name, _)| is_setting(name));
         let (bitnami, others): (Vec<_>, Vec<_>) = variables.partition(|(name, _)| name.starts_with("KAFKA_CFG_"));
         for (variable, value) in others.into_iter().chain(bitnami) {
             if let Some(name) = variable.strip_prefix("KAFKA_CFG_").or_else(|| variable.strip_prefix("KAFKA_")) {

@@ -24,7 +24,7 @@ const NOT_APPLICABLE: &[&str] = &[
     // Superseded by listeners and advertised.listeners
     "port", "host.name", "advertised.port", "advertised.host.name",
     // The JVM, JMX, metrics reporters and log4j
-    "opts", "*.opts", "jmx.*", "*log4j*", "metric*", "kafka.metrics.*", "auto.include.jmx.reporter", "debug", "home",
+    "opts", "*.opts", "jmx.*", "*log4j*", "metric*", "kafka.metrics.*", "auto.include.jmx.reporter", "debug",
     "version", "ssl.secure.random.implementation", "ssl.keymanager.algorithm", "ssl.trustmanager.algorithm",
     // Threads, buffers and segment files
     "num.*.threads*", "num.replica.*", "background.threads", "socket.*.buffer.bytes", "queued.max.*", "log.segment.*",
@@ -36,7 +36,7 @@ const NOT_APPLICABLE: &[&str] = &[
 /// An unknown setting that matches one of these might restrict access, so ignoring it is not safe.
 #[rustfmt::skip]
 const SECURITY: &[&str] = &[
-    "*ssl.*", "*sasl.*", "*tls.*", "*jaas*", "*security*", "*authoriz*", "*authentic*", "*principal*", "*super.user*",
+    "*ssl.*", "*sasl.*", "*tls.*", "*jaas*", "*security*", "*authori*", "*authentic*", "*principal*", "*super.user*",
     "*.acl.*", "*delegation.token*", "*.policy.class.name", "config.providers*",
 ];
 

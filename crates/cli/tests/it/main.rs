@@ -33,6 +33,7 @@ mod server_warnings;
 mod silent_server;
 mod slow_postgres;
 mod stalls;
+mod standalone;
 mod supervised;
 mod tables;
 mod traces;

@@ -31,7 +31,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 fn shared(listener: &Arc<Listener>) -> Arc<Shared> {
     let store = Store::connect(StoreConfig::new("postgres://nobody@127.0.0.1:1/nowhere")).unwrap();
-    Arc::new(crate::compose(Config::defaults().server, store, vec![listener.clone()], None))
+    Arc::new(crate::compose(Config::defaults().server, store, vec![listener.clone()], Default::default()))
 }
 
 /// The client's end of a connection that holds `capacity` bytes each way, and the task that serves it.

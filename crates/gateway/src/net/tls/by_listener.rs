@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Tls, TlsError};
 use crate::config::{ListenerConfig, ServerConfig};
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct TlsByListener {
     /// From the global options; `None` if nothing uses them.
     global: Option<Tls>,

@@ -1,0 +1,6 @@
+//! `standalone` as a process, with kcat and psql as its clients.
+
+mod broker;
+mod configuration;
+mod lifecycle;
+mod security;
