@@ -196,3 +196,21 @@ def test_rust_apache() -> None:
     standalone.execute(container, "sh", "-c", f"echo '{script}' >{path}")
     standalone.wait_for_log(container, "Kafka Server started")
     Client(address).assert_served()
+
+
+def test_rust_confluent() -> None:
+    """testcontainers_modules::kafka::confluent::Kafka sets the mapped port on the running broker."""
+    environment = {
+        **ZOOKEEPER_MODE,
+        "KAFKA_ZOOKEEPER_CONNECT": "localhost:2181",
+        "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://localhost:9093,BROKER://localhost:9092",
+    }
+    container = standalone.create(environment=environment, hostname="kafka")
+    container.start(["/bin/bash", "-c", "\n".join([*start_zookeeper("zookeeper.properties"), " && ".join(CONFIGURE_AND_LAUNCH)])])
+    address = HOST.replace("localhost", "127.0.0.1")
+    container.publish(address, 9093)
+    standalone.wait_for_log(container, "Creating new log file")
+    standalone.execute(container, "kafka-configs", "--alter", "--bootstrap-server", "0.0.0.0:9092", "--entity-type", "brokers",
+                       "--entity-name", "1", "--add-config", f"advertised.listeners=[PLAINTEXT://{address},BROKER://localhost:9092]")
+    standalone.wait_for_log(container, "Checking need to trigger auto leader balancing")
+    Client(address).assert_served()

@@ -41,6 +41,8 @@ TARGETS = (
     suite("kafka-go", "segmentio/kafka-go's tests", "port-9092"),
     suite("rdkafka", "The rdkafka crate's tests", "port-9092"),
     script("containers", "Every command in `docker` and `examples`", "containers", resource="port-9092"),
+    script("standalone-image", "Broker blocks, Testcontainers start scripts and restarts of the standalone image", "standalone-image",
+           resource="port-9092", in_ci="all"),
     Target("clients", "Records, transactions, groups and admin APIs of every client", './run.py --gateway "$GATEWAY" --quick',
            ("logins",), "clients"),
     script("logins", "SASL and TLS authentication of the clients", "logins", resource="clients"),

@@ -98,6 +98,7 @@ pub(crate) async fn run(mut options: StandaloneOptions, kafka: KafkaConfig) -> R
         )));
     }
     let Some(mut server) = postgres::start(&dir, &mut options, &mut signals).await? else { return Ok(()) };
+    options.config.server.can_alter_advertised_listeners = true;
     let serve = async {
         if options.postgres_only {
             info!("--postgres-only is set; not accepting Kafka connections");
@@ -117,7 +118,8 @@ async fn idle(signals: &mut Signals) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Prints the phrases of Kafka's log that Testcontainers and start scripts wait for, once clients can be served.
+/// Prints the phrases of Kafka's log that Testcontainers and start scripts wait for, once clients can be served and
+/// after each change of the advertised listeners.
 async fn announce(handle: &Handle, node_id: i32) {
     while !handle.is_ready() {
         sleep(POLL_INTERVAL).await;
@@ -128,6 +130,11 @@ async fn announce(handle: &Handle, node_id: i32) {
     );
     // The gateway keeps running if standard output is closed.
     let _ = output::print(&[line]);
+    loop {
+        handle.advertised_listeners_changed().await;
+        let line = "pgqueue-gateway advertises the new listeners: Checking need to trigger auto leader balancing";
+        let _ = output::print(&[line.to_owned()]);
+    }
 }
 
 /// A Kafka configuration knows nothing of the HTTP port, so several brokers on one host would collide on the default.

@@ -18,6 +18,10 @@ pub(crate) struct Broker {
 impl Broker {
     /// As the clients of this request's listener reach it; `None`: it has no such listener.
     pub(crate) fn new(ctx: &RequestContext, node: &store::Node) -> Option<Self> {
+        // The registration has the addresses from startup.
+        if ctx.shared.config.can_alter_advertised_listeners && node.node_id == ctx.shared.config.node_id {
+            return Some(own(ctx));
+        }
         let HostPort { host, port } = match node.listeners.get(&ctx.session.listener.name) {
             Some(address) => address.parse().ok()?,
             // Of a version that had one listener.
@@ -44,10 +48,10 @@ pub(crate) fn leadership(ctx: &RequestContext) -> Option<Arc<Leadership>> {
 
 /// This gateway, under the address of the listener that the client has come by.
 pub(crate) fn own(ctx: &RequestContext) -> Broker {
-    let advertised = &ctx.session.listener.advertised;
+    let advertised = ctx.session.listener.advertised();
     Broker {
         id: BrokerId(ctx.shared.config.node_id),
-        host: StrBytes::from_string(advertised.host.clone()),
+        host: StrBytes::from_string(advertised.host),
         port: i32::from(advertised.port),
         rack: ctx.shared.config.broker_rack.clone().map(StrBytes::from_string),
     }

@@ -3,6 +3,7 @@
 //!
 //! Each is defined once, with what it does here. What is set is in the store, and holds on every gateway a second later.
 
+mod advertised;
 mod alter;
 mod broker;
 mod change;

@@ -45,6 +45,7 @@ pub(crate) struct Shared {
     pub(crate) authorizer: Authorizer,
     /// At least one.
     pub(crate) listeners: Vec<Arc<Listener>>,
+    pub(crate) advertised_changed: tokio::sync::Notify,
     pub(crate) tls: TlsByListener,
     pub(crate) log_limit: LogLimit,
     pub(crate) resolver: Resolver,

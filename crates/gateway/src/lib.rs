@@ -192,6 +192,11 @@ impl Handle {
         self.shared.why_not_ready().is_none()
     }
 
+    /// Waits until a client changes `advertised.listeners`.
+    pub async fn advertised_listeners_changed(&self) {
+        self.shared.advertised_changed.notified().await;
+    }
+
     pub fn store(&self) -> &Store {
         &self.shared.store
     }
@@ -266,6 +271,7 @@ fn compose(config: ServerConfig, store: Store, listeners: Vec<Arc<Listener>>, tl
         budgets: Budgets::new(&config.limits),
         admission: Admission::new(&config.limits),
         listeners,
+        advertised_changed: Default::default(),
         tls,
         authenticator: Authenticator::new(&config, store.security.clone()),
         authorizer: Authorizer::new(&config.authorizer),

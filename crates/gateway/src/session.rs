@@ -38,7 +38,7 @@ pub(crate) struct Listener {
     pub(crate) name: String,
     pub(crate) protocol: SecurityProtocol,
     /// Where its clients are told to connect to.
-    pub(crate) advertised: HostPort,
+    advertised: Mutex<HostPort>,
     /// For as many connections as it may have.
     pub(crate) places: Arc<Semaphore>,
 }
@@ -52,7 +52,15 @@ impl Listener {
         max_connections: Option<u32>,
     ) -> Arc<Self> {
         let places = max_connections.map_or(Semaphore::MAX_PERMITS, |limit| limit as usize);
-        Arc::new(Self { name, protocol, advertised, places: Arc::new(Semaphore::new(places)) })
+        Arc::new(Self { name, protocol, advertised: Mutex::new(advertised), places: Arc::new(Semaphore::new(places)) })
+    }
+
+    pub(crate) fn advertised(&self) -> HostPort {
+        self.advertised.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(crate) fn advertise(&self, address: HostPort) {
+        *self.advertised.lock().unwrap_or_else(PoisonError::into_inner) = address;
     }
 }
 
@@ -158,7 +166,7 @@ impl fmt::Display for Software {
 
 impl fmt::Display for Listener {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}://{}", self.name, self.advertised)
+        write!(f, "{}://{}", self.name, self.advertised())
     }
 }
 

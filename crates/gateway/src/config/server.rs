@@ -40,6 +40,10 @@ pub struct ServerConfig {
     #[arg(long, value_name = "NAME:PROTOCOL")]
     pub listener_security_protocol_map: Option<ByListener<SecurityProtocol>>,
 
+    /// Whether AlterConfigs can change `advertised.listeners`. Only for the sole gateway of a database.
+    #[arg(skip)]
+    pub can_alter_advertised_listeners: bool,
+
     /// TLS and SASL settings by listener name, from a Kafka configuration.
     #[arg(skip)]
     pub listener_security: BTreeMap<String, ListenerSecurity>,

@@ -6,7 +6,7 @@ use store::{ConfigResource, StoreError, TopicRef};
 use tracing::info;
 use wire::{ErrorCode, TopicName};
 
-use super::{change::Changes, kind::Kind};
+use super::{advertised, change::Changes, kind::Kind};
 use crate::{
     acl::{Client, Operation, Resource},
     context::RequestContext,
@@ -66,6 +66,12 @@ async fn alter_one(ctx: &RequestContext, alteration: Alteration<'_>, validate_on
             )));
         }
     };
+    if resource == ConfigResource::Broker
+        && ctx.shared.config.can_alter_advertised_listeners
+        && let Some(value) = changes.only_value_of(advertised::NAME)
+    {
+        return advertised::alter(&ctx.shared, value, validate_only);
+    }
     let catalog = &ctx.shared.store.catalog;
     let from_store = |error: StoreError| Refusal::from_store(ctx, &error);
     if validate_only {

@@ -71,6 +71,14 @@ impl<'r> Changes<'r> {
         Ok(Self { changes: checked, replaces })
     }
 
+    /// The new value, if setting `name` is the only change.
+    pub(super) fn only_value_of(&self, name: &str) -> Option<&'r str> {
+        match self.changes[..] {
+            [(changed, Operation::Set, value)] if changed == name => Some(value),
+            _ => None,
+        }
+    }
+
     /// What the resource has then, by the names under which it is stored.
     ///
     /// # Errors

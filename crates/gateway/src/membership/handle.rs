@@ -29,8 +29,8 @@ impl fmt::Debug for Membership {
 
 impl Membership {
     pub(crate) fn new(config: &ServerConfig, cluster: Cluster, listeners: &[Arc<Listener>]) -> Arc<Self> {
-        let address = |listener: &Arc<Listener>| (listener.name.clone(), listener.advertised.to_string());
-        let first = listeners.first().map(|listener| listener.advertised.clone());
+        let address = |listener: &Arc<Listener>| (listener.name.clone(), listener.advertised().to_string());
+        let first = listeners.first().map(|listener| listener.advertised());
         let node = Node {
             node_id: config.node_id,
             host: first.as_ref().map(|first| first.host.clone()).unwrap_or_default(),
