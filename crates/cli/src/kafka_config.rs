@@ -20,11 +20,11 @@ use std::path::PathBuf;
 use gateway::config::{Config, ListenerConfig, ListenerSecurity};
 use tracing::{info, warn};
 
+use self::{listeners::Fallback, scopes::Scopes, settings::Settings, unused::Unused, users::Users};
 pub(crate) use self::{
     options::{Defaults, Options},
     sources::Sources,
 };
-use self::{scopes::Scopes, settings::Settings, unused::Unused, users::Users};
 
 /// Parses the command line again with these defaults, which our own flags and variables override.
 pub(crate) type Parse<'p> = &'p dyn Fn(&Defaults) -> Result<Config, String>;
@@ -79,7 +79,12 @@ pub(crate) fn load(
         return Ok((parse(&Defaults::new())?, kafka));
     }
     let is_bitnami = sources.is_standalone && images::bitnami::is_used(sources.variables);
-    let inactive_listeners = listeners::complete(&mut settings, options, is_bitnami)?;
+    let fallback = match (sources.is_standalone, is_bitnami) {
+        (false, _) => Fallback::Loopback,
+        (true, false) => Fallback::Localhost,
+        (true, true) => Fallback::HostName,
+    };
+    let inactive_listeners = listeners::complete(&mut settings, options, fallback)?;
     let origins = settings.clone();
     let explain = |error: String| options.explain(&error, &origins);
     let mut defaults = options.kafka_defaults();

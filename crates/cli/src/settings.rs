@@ -131,8 +131,8 @@ pub(crate) enum Command {
 pub(crate) struct ServeOptions {
     /// Kafka broker configuration file, such as `server.properties`
     ///
-    /// Flags and `PGQUEUE_GATEWAY_*` variables take precedence over it. With a file, `listeners` and `num.partitions`
-    /// have Kafka's defaults.
+    /// Flags and `PGQUEUE_GATEWAY_*` variables take precedence over it. With a file, `num.partitions` has Kafka's
+    /// default of 1.
     #[arg(long = "config", value_name = "FILE")]
     pub(crate) properties: Option<PathBuf>,
 

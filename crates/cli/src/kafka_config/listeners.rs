@@ -15,8 +15,19 @@ pub(super) const SETTINGS: [&str; 3] = [LISTENERS, ADVERTISED, PROTOCOLS];
 /// An upper-case name and `HOST:PORT`.
 type Listener = (String, String);
 
+/// The listener of a configuration that defines none.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Fallback {
+    /// The gateway's default, so that an incomplete file does not open `serve` to the network.
+    Loopback,
+    /// All interfaces, advertised as `localhost`, as in Apache's image.
+    Localhost,
+    /// All interfaces, advertised under the host name, as in Bitnami's image.
+    HostName,
+}
+
 /// Returns the names that the settings mention but that do not become listeners.
-pub(super) fn complete(settings: &mut Settings, options: &Options, is_bitnami: bool) -> Result<Vec<String>, String> {
+pub(super) fn complete(settings: &mut Settings, options: &Options, fallback: Fallback) -> Result<Vec<String>, String> {
     let mut inactive: Vec<String> = Vec::new();
     if let Some(map) = settings.get(PROTOCOLS) {
         inactive.extend(map.items().filter_map(|item| Some(item.split_once(':')?.0.to_uppercase())));
@@ -41,9 +52,9 @@ pub(super) fn complete(settings: &mut Settings, options: &Options, is_bitnami: b
             let on_all_interfaces = |(name, address): &Listener| (name.clone(), format!(":{}", port(address)));
             (setting.clone(), advertised_list.iter().map(on_all_interfaces).collect())
         }
+        (None, _) if fallback == Fallback::Loopback => return Ok(inactive),
         (None, _) => {
-            // The default configuration of Apache's image advertises localhost, and Bitnami's the host name.
-            if !is_bitnami && own_listen.is_none() && advertised.is_none() {
+            if fallback == Fallback::Localhost && own_listen.is_none() && advertised.is_none() {
                 settings.set(ADVERTISED, Setting::new("PLAINTEXT://localhost:9092", ADVERTISED));
             }
             (Setting::new("PLAINTEXT://:9092", LISTENERS), parse(["PLAINTEXT://:9092"]))

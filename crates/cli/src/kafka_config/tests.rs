@@ -99,6 +99,7 @@ fn flags_override_variables_which_override_the_file() {
     assert_eq!(listeners(&config), "PLAINTEXT://localhost:7 as b:2");
 
     let config = load(&["serve", "--config", file.path()], environment).unwrap().0;
+    assert_eq!(listeners(&config), "PLAINTEXT://127.0.0.1:9092");
     assert_eq!((config.node_id, config.topics.num_partitions, config.cluster_id), (3, 3, None));
     let config = load(&["serve"], environment).unwrap().0;
     assert_eq!((config.topics.num_partitions, config.topics.defaults), (2, None));
