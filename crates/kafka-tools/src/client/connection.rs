@@ -189,6 +189,8 @@ fn connect(address: &Address, wait: Wait) -> io::Result<TcpStream> {
     let mut failure = io::Error::other("the host has no IP address");
     for ip in (address.host.as_str(), address.port).to_socket_addrs()? {
         match TcpStream::connect_timeout(&ip, wait.remaining().min(CONNECT_TIMEOUT)) {
+            // A socket can connect to itself if the port is in the ephemeral range and the broker is not listening yet.
+            Ok(socket) if socket.local_addr()? == ip => failure = ErrorKind::ConnectionRefused.into(),
             Ok(socket) => return Ok(socket),
             Err(error) => failure = error,
         }

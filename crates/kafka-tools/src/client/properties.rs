@@ -1,6 +1,6 @@
 //! Java properties from a file and from `key=value` options, with typed access.
 
-use std::{collections::BTreeMap, path::Path, str::FromStr, time::Duration};
+use std::{collections::BTreeMap, fs::File, path::Path, str::FromStr, time::Duration};
 
 use crate::error::{Error, Result};
 
@@ -23,12 +23,24 @@ impl Properties {
     pub(crate) fn load(file: Option<&str>, overrides: &[&str]) -> Result<Properties> {
         let read = |path| java_config::properties::read(Path::new(path));
         let from_file = file.map(read).transpose().map_err(|error| Error::Invalid(error.to_string()))?;
-        let mut properties = Properties(from_file.unwrap_or_default());
+        Ok(Properties(from_file.unwrap_or_default()).with(overrides))
+    }
+
+    /// Like [`Properties::load`], but does not trim the file's values, so a separator can be a space or a tab.
+    pub(crate) fn load_untrimmed(file: Option<&str>, overrides: &[&str]) -> Result<Properties> {
+        let read = |path| {
+            let file = File::open(path).map_err(|error| Error::Invalid(format!("cannot read {path}: {error}")))?;
+            java_properties::read(file).map_err(|error| Error::Invalid(format!("cannot parse {path}: {error}")))
+        };
+        Ok(Properties(file.map(read).transpose()?.into_iter().flatten().collect()).with(overrides))
+    }
+
+    fn with(mut self, overrides: &[&str]) -> Properties {
         for pair in overrides {
             let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
-            properties.set(key, value);
+            self.set(key, value);
         }
-        Ok(properties)
+        self
     }
 
     pub(crate) fn set(&mut self, key: &str, value: &str) {

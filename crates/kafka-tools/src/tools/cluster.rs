@@ -26,7 +26,10 @@ fn run(args: &Args) -> Result<ExitCode> {
         "" => return Err(Error::Usage("the command cluster-id is required".to_owned())),
         other => return Err(Error::Usage(format!("{other} is not supported: the only command is cluster-id"))),
     }
-    let id = admin_client(args)?.metadata(Topics::None)?.cluster_id;
-    outln!("Cluster ID: {}", id.ok_or_else(|| Error::Invalid("the broker reports no cluster ID".to_owned()))?);
+    let id = admin_client(args)?.retry(|client| {
+        let id = client.try_metadata(Topics::None)?.cluster_id;
+        id.ok_or_else(|| Error::Unavailable("the broker reports no cluster ID yet".to_owned()))
+    })?;
+    outln!("Cluster ID: {id}");
     Ok(ExitCode::SUCCESS)
 }

@@ -74,7 +74,8 @@ fn run(args: &Args) -> Result<ExitCode> {
             "--line-reader {class} is not supported: this tool cannot load Java classes"
         )));
     }
-    let format = LineFormat::new(&Properties::load(args.value("reader-config"), &args.values("reader-property"))?)?;
+    let format =
+        LineFormat::new(&Properties::load_untrimmed(args.value("reader-config"), &args.values("reader-property"))?)?;
     let mut producer = Producer::new(topic, &producer_properties(args)?)?;
     interrupt::install()?;
     let outcome = send_all(&mut producer, &read_in_background(format), topic, args.has("sync"));

@@ -48,7 +48,8 @@ pub(super) struct Formatter {
 
 impl Formatter {
     pub(super) fn new(args: &Args) -> Result<Formatter> {
-        let mut properties = Properties::load(args.value("formatter-config"), &args.values("formatter-property"))?;
+        let mut properties =
+            Properties::load_untrimmed(args.value("formatter-config"), &args.values("formatter-property"))?;
         for (flag, key) in [("key-deserializer", "key.deserializer"), ("value-deserializer", "value.deserializer")] {
             if let Some(class) = args.value(flag) {
                 properties.set_default(key, class);

@@ -55,3 +55,14 @@ fn murmur2(data: &[u8]) -> u32 {
     hash = (hash ^ (hash >> 13)).wrapping_mul(MULTIPLIER);
     hash ^ (hash >> 15)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hashes_like_the_java_client() {
+        let hashes = ["21", "abc", "foobar", "a-little-bit-long-string"].map(|key| murmur2(key.as_bytes()) as i32);
+        assert_eq!(hashes, [-973_932_308, 479_470_107, -790_332_482, -985_981_536]);
+    }
+}

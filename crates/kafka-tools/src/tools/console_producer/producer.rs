@@ -108,9 +108,12 @@ impl Producer {
             by_partition.entry(self.partitioner.partition(record, partition_count)).or_default().push(record);
         }
         let mut failures = Vec::new();
+        // One deadline for all partitions, so that an outage does not take a full timeout for each.
+        self.client.deadline = Some(Instant::now() + self.delivery_timeout);
         for (partition, records) in by_partition {
             self.send_split(partition, &records, &mut failures);
         }
+        self.client.deadline = None;
         failures
     }
 

@@ -1,0 +1,11 @@
+//! Runs the binary against real gateways. `compat-tests/kafka-tools/native.py` compares its output with Kafka's tools.
+
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
+
+mod admin;
+mod availability;
+mod certificates;
+mod console;
+mod invocation;
+mod process;
+mod security;
