@@ -1,6 +1,7 @@
 # Everything a newcomer needs; each target installs what it is missing (scripts/setup.sh).
 
 GATEWAY := $(or $(CARGO_TARGET_DIR),target)/debug/pgqueue-gateway
+RELEASE := $(or $(CARGO_TARGET_DIR),target)/release/pgqueue-gateway
 # The clients that need no more than Rust, C and Python.
 CLIENTS := rust-rdkafka,confluent-kafka,kafka-python,kafka-python-2.0.2,aiokafka,kcat
 # CI adds these to the matrix. They need a JDK, Go and Node.js.
@@ -14,13 +15,18 @@ JOBS := 1
 RUN_COMPAT := compat-tests/targets/run.py --gateway $(GATEWAY) --jobs $(JOBS)
 comma := ,
 
-.PHONY: dev docs lint test $(TESTS)
+.PHONY: dev dist docs lint test $(TESTS)
 .PHONY: compat compat-resume compat-report generate soak soak-loops soak-load bench bench-smoke profile setup-lint setup-test setup-compat
 
 dev: ## a private Postgres and the gateway on 127.0.0.1:9092
 	@scripts/setup.sh dev
 	cargo build --release -p pgqueue-gateway
-	@exec target/release/pgqueue-gateway dev
+	@exec $(RELEASE) dev
+
+dist: ## a tarball and, on Debian or Ubuntu, a .deb in dist/
+	@scripts/setup.sh dist
+	cargo build --release --locked -p pgqueue-gateway
+	packaging/dist.sh $(RELEASE) dist
 
 test: setup-test ## what Rust, C, Python and PostgreSQL can run; continues after a failure and prints each target's time
 	@status=0; for target in $(TESTS); do \
@@ -34,7 +40,7 @@ test-build: setup-test $(GATEWAY)
 
 # Most tests wait for something most of the time.
 test-rust: setup-test
-	RUST_TEST_THREADS=$$((2 * $$(nproc))) cargo test --workspace --no-fail-fast
+	RUST_TEST_THREADS=$$((2 * $$(getconf _NPROCESSORS_ONLN))) cargo test --workspace --no-fail-fast
 
 test-runner: setup-test ## the runner of the matrix itself
 	cd compat-tests && python3 -m unittest runner.test_runner
