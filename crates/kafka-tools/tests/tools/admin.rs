@@ -13,7 +13,8 @@ async fn topics_are_created_changed_and_deleted() {
     assert_eq!(tools.ok(&format!("{create} --if-not-exists")).await, "");
     tools.ok("kafka-topics -create -topic=other").await;
     tools.ok("kafka-topics --alter --topic ord.* --partitions 3").await;
-    tools.ok("kafka-configs --alter --topic orders --delete-config retention.ms --add-config cleanup.policy=[compact,delete]").await;
+    let changes = "--delete-config retention.ms --add-config cleanup.policy=[compact,delete]";
+    tools.ok(&format!("kafka-configs --alter --topic orders {changes}")).await;
 
     let described = tools.ok("kafka-topics --describe --topic orders").await;
     assert!(described.contains("\tPartitionCount: 3\tReplicationFactor: 1\tConfigs: cleanup.policy=compact,delete\n"));

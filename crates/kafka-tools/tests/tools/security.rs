@@ -137,7 +137,8 @@ async fn tls_verifies_the_broker_and_presents_the_client_certificate() {
     let valid = format!("{trust}{pkcs12}");
     let continued = |pem: String| pem.trim().replace('\n', " \\\n  ");
     let inline = format!(
-        "security.protocol=SSL\nssl.truststore.certificates={}\nssl.keystore.key={}\nssl.keystore.certificate.chain={}\n",
+        "security.protocol=SSL\nssl.truststore.certificates={}\n\
+         ssl.keystore.key={}\nssl.keystore.certificate.chain={}\n",
         continued(secured.authority.certificate_pem()),
         continued(client.key_pem()),
         continued(client.certificate_pem())

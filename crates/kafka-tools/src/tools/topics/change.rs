@@ -20,8 +20,8 @@ pub(super) fn create(client: &mut Client, args: &Args) -> Result<()> {
     let configs = configs(args)?;
     if name.contains(['.', '_']) {
         outln!(
-            "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. \
-             To avoid issues it is best to use either, but not both."
+            "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could \
+             collide. To avoid issues it is best to use either, but not both."
         );
     }
     let request = CreateTopicsRequest::default()
