@@ -5,6 +5,8 @@
 #   run.sh compare BINARY     starts Apache Kafka and the gateway with fresh data; what the tools of two
 #                             versions print for both is compared, ends with "N passed, N failed"
 #   run.sh copied BINARY       copies records in transactions while the copier is killed; CHAOS_ROUNDS says how often
+#   run.sh native BINARY      compares pgqueue-kafka-tools, which must be beside BINARY, with Kafka's tools on one
+#                             gateway, ends with "N passed, N failed"
 set -uo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -34,9 +36,15 @@ copied() {
   PYTHONPATH=$here/.. PYTHONDONTWRITEBYTECODE=1 python3 "$here/copier.py" "$1" "$work"
 }
 
+native() {
+  build || return
+  PYTHONPATH=$here/.. PYTHONDONTWRITEBYTECODE=1 python3 "$here/native.py" "$1" "$work"
+}
+
 case "${1:-}" in
   build) build ;;
   compare) [[ $# -eq 2 ]] && compare "$2" ;;
   copied) [[ $# -eq 2 ]] && copied "$2" ;;
-  *) echo "usage: run.sh build | compare BINARY | copied BINARY" >&2; exit 2 ;;
+  native) [[ $# -eq 2 ]] && native "$2" ;;
+  *) echo "usage: run.sh build | compare BINARY | copied BINARY | native BINARY" >&2; exit 2 ;;
 esac

@@ -72,8 +72,16 @@ final class Tools {
     private final List<URL> toolJars = new ArrayList<>();
     private final ClassLoader otherJars;
 
+    /** Whether the transcript includes standard error. If not, it goes to this JVM's standard error. */
+    private final boolean capturesErrors;
+
     Tools(String bootstrap, Path jars) throws IOException {
+        this(bootstrap, jars, true);
+    }
+
+    Tools(String bootstrap, Path jars, boolean capturesErrors) throws IOException {
         this.bootstrap = bootstrap;
+        this.capturesErrors = capturesErrors;
         this.jars = jars;
         List<URL> others = new ArrayList<>();
         for (File jar : jars.toFile().listFiles()) {
@@ -107,10 +115,10 @@ final class Tools {
         return run(name + " " + String.join(" ", arguments), name, arguments, InputStream.nullInputStream());
     }
 
-    /** The server is named first, unless the arguments say SERVER somewhere. */
+    /** The server is named first, unless the arguments contain SERVER or --bootstrap-server. */
     private Said run(String command, String name, List<String> arguments, InputStream input) throws Exception {
         List<String> all = new ArrayList<>(arguments);
-        if (all.stream().noneMatch(argument -> argument.contains("SERVER"))) {
+        if (all.stream().noneMatch(argument -> argument.contains("SERVER") || argument.equals("--bootstrap-server"))) {
             all.addAll(0, List.of("--bootstrap-server", "SERVER"));
         }
         all.replaceAll(argument -> argument.replace("SERVER", bootstrap));
@@ -163,7 +171,7 @@ final class Tools {
             atExit(loader, atExit);
             System.setIn(input);
             System.setOut(captured);
-            System.setErr(captured);
+            System.setErr(capturesErrors ? captured : error);
             onExit(loader, status -> {
                 captured.flush();
                 capture.exit(status);
@@ -173,7 +181,7 @@ final class Tools {
         } catch (InvocationTargetException thrown) {
             // As the JVM does.
             if (!(thrown.getCause() instanceof Exited)) {
-                thrown.getCause().printStackTrace(captured);
+                thrown.getCause().printStackTrace();
                 capture.exit(1);
             }
         } finally {
@@ -218,7 +226,8 @@ final class Tools {
         List<String> command = new ArrayList<>(List.of("java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
             "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", jars + "/*", PACKAGES.get(0) + CLASSES.get(name)));
         command.addAll(arguments);
-        Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
+        Process process = new ProcessBuilder(command)
+            .redirectError(ProcessBuilder.Redirect.INHERIT).redirectErrorStream(capturesErrors).start();
         String text = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         return new Said(text, process.waitFor());
     }
