@@ -56,16 +56,43 @@ fn raised(wanted: u64) -> u64 {
     if soft >= wanted {
         return soft;
     }
-    let higher = wanted.min(hard);
-    match setrlimit(Resource::RLIMIT_NOFILE, higher, hard) {
-        Ok(()) => higher,
-        Err(_) => soft, // some systems have a lower one of their own
+    highest_accepted(soft, wanted.min(hard), |limit| setrlimit(Resource::RLIMIT_NOFILE, limit, hard).is_ok())
+}
+
+/// Sets the highest limit up to `wanted` that `set` accepts, and returns it.
+///
+/// macOS reports an unlimited hard limit but can reject values above `kern.maxfilesperproc`. Giving up after the first
+/// attempt would leave its default of 256.
+fn highest_accepted(mut current: u64, mut wanted: u64, mut set: impl FnMut(u64) -> bool) -> u64 {
+    let mut attempt = wanted;
+    while current < wanted {
+        if set(attempt) {
+            current = attempt;
+        } else {
+            wanted = attempt - 1;
+        }
+        attempt = current + (wanted - current).div_ceil(2);
     }
+    current
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_limit_is_raised_to_a_maximum_that_the_system_does_not_report() {
+        for (maximum, expected) in [(256, 256), (257, 257), (10_240, 10_240), (49_999, 49_999), (u64::MAX, 50_000)] {
+            let mut limit = 256;
+            let returned = highest_accepted(limit, 50_000, |attempt| {
+                if attempt <= maximum {
+                    limit = attempt;
+                }
+                attempt <= maximum
+            });
+            assert_eq!((returned, limit), (expected, expected));
+        }
+    }
 
     #[test]
     fn connections_that_do_not_fit_are_cut_to_what_does() {
