@@ -22,6 +22,8 @@ issue localhost ca
 issue alice ca
 issue mallory other-ca
 
+openssl req -x509 -newkey rsa:2048 -nodes -days 36500 -subj /CN=alice -keyout - >self-signed.pem
+
 export_server() {
     openssl pkcs12 -export -in localhost.pem -certfile "$work/both.pem" -name server -passout pass:storepass "$@"
 }

@@ -4,8 +4,8 @@
 
 mod by_listener;
 mod distinguished_name;
+mod java_certificates;
 mod stores;
-mod version1;
 
 use std::{
     io,
@@ -39,8 +39,8 @@ const HANDSHAKE_TIME: Duration = Duration::from_secs(10);
 /// What the files of certificates lack.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
-    #[error("cannot read TLS file {path}: {error}")]
-    File { path: PathBuf, error: io::Error },
+    #[error("cannot read TLS file {path} ({option}): {error}")]
+    File { option: &'static str, path: PathBuf, error: io::Error },
     #[error("--ssl-keystore-location: {0}")]
     KeyStore(String),
     #[error("--ssl-truststore-location: {0}")]
@@ -182,7 +182,7 @@ impl Present {
 fn certified_key(files: &Stores, config: &TlsConfig, provider: &CryptoProvider) -> Result<CertifiedKey, String> {
     let identity = files.identity(config)?;
     let certificate = identity.chain.first().ok_or("the private key has no certificate")?;
-    if !version1::key_matches(&identity.key, certificate).map_err(|error| error.to_string())? {
+    if !java_certificates::key_matches(&identity.key, certificate).map_err(|error| error.to_string())? {
         return Err(
             "the private key does not match the first certificate; check the key file and the chain order".to_owned()
         );
@@ -222,10 +222,10 @@ fn verifier(
     let verifier =
         if config.ssl_client_auth == ClientAuth::Requested { verifier.allow_unauthenticated() } else { verifier };
     let verifier = verifier.build().map_err(|error| lacks(&error))?;
-    // Only rustls checks the revocation lists, so with them, version 1 certificates are rejected.
+    // Only rustls checks the revocation lists, so with them, its stricter rules apply to all certificates.
     if !config.ssl_crl_location.is_empty() {
         return Ok(verifier);
     }
-    let verifier = version1::Verifier::new(verifier, &trusted, provider.signature_verification_algorithms);
+    let verifier = java_certificates::Verifier::new(verifier, trusted, provider.signature_verification_algorithms);
     Ok(Arc::new(verifier.map_err(|error| lacks(&error))?))
 }

@@ -64,7 +64,7 @@ fn jaas_users_authenticate_on_their_listener_under_acls() {
     assert!(!broker.output().contains("-secret"), "{}", broker.output());
 }
 
-/// The certificates are X.509 version 1.
+/// The certificates are X.509 version 1, except for a self-signed one that only one listener trusts.
 #[test]
 fn java_keystores_serve_mutual_tls() {
     let (mut broker, tls12, with_sasl) = (Broker::new(), free_port(), free_port());
@@ -79,6 +79,7 @@ fn java_keystores_serve_mutual_tls() {
         ("KAFKA_SSL_TRUSTSTORE_CREDENTIALS", &broker.write("trust", "trustpass")),
         ("KAFKA_SSL_CLIENT_AUTH", "required"),
         ("KAFKA_LISTENER_NAME_OLD_SSL_KEYSTORE_LOCATION", &format!("{STORES}/keystore-rc2.p12")),
+        ("KAFKA_LISTENER_NAME_OLD_SSL_TRUSTSTORE_LOCATION", &format!("{STORES}/ca.pem,{STORES}/self-signed.pem")),
         ("KAFKA_LISTENER_NAME_OLD_SSL_ENABLED_PROTOCOLS", "TLSv1.2"),
         ("KAFKA_LISTENER_NAME_SASL__SSL_SSL_CLIENT_AUTH", "required"),
         ("PGQUEUE_GATEWAY_ADD_SCRAM", "SCRAM-SHA-512=[name=carol,password=c]"),
@@ -100,6 +101,7 @@ fn java_keystores_serve_mutual_tls() {
             produce(port, &settings)
         };
         succeeded(attempt(Some("alice.pem")));
+        assert_eq!(attempt(Some("self-signed.pem")).status.success(), port == tls12, "port {port}");
         for certificate in [None, Some("mallory.pem")] {
             assert!(!attempt(certificate).status.success(), "port {port} accepted {certificate:?}");
         }

@@ -20,9 +20,13 @@ impl Stores {
     pub(super) fn read(config: &TlsConfig) -> Result<Self, TlsError> {
         let key_text = [&config.ssl_keystore_certificate_chain, &config.ssl_keystore_key];
         Ok(Self {
-            key_store: contents(&config.ssl_keystore_location, &key_text)?.join(&b'\n'),
-            trust_stores: contents(&config.ssl_truststore_location, &[&config.ssl_truststore_certificates])?,
-            revocation_lists: contents(&config.ssl_crl_location, &[])?.join(&b'\n'),
+            key_store: contents("--ssl-keystore-location", &config.ssl_keystore_location, &key_text)?.join(&b'\n'),
+            trust_stores: contents(
+                "--ssl-truststore-location",
+                &config.ssl_truststore_location,
+                &[&config.ssl_truststore_certificates],
+            )?,
+            revocation_lists: contents("--ssl-crl-location", &config.ssl_crl_location, &[])?.join(&b'\n'),
         })
     }
 
@@ -45,8 +49,9 @@ impl Stores {
     }
 }
 
-fn contents(paths: &[PathBuf], texts: &[&Option<Secret>]) -> Result<Vec<Vec<u8>>, TlsError> {
-    let files = paths.iter().map(|path| fs::read(path).map_err(|error| TlsError::File { path: path.clone(), error }));
+fn contents(option: &'static str, paths: &[PathBuf], texts: &[&Option<Secret>]) -> Result<Vec<Vec<u8>>, TlsError> {
+    let files =
+        paths.iter().map(|path| fs::read(path).map_err(|error| TlsError::File { option, path: path.clone(), error }));
     files.chain(texts.iter().filter_map(|text| expose(text)).map(|text| Ok(text.into()))).collect()
 }
 

@@ -1,6 +1,7 @@
-//! X.509 version 1 certificates, which Java accepts and rustls does not parse.
+//! Certificates that Java accepts and rustls does not, and that many Kafka installations therefore use:
 //!
-//! `openssl x509 -req` issued them by default until OpenSSL 3.2, so many Kafka installations use them.
+//! - X.509 version 1, which `openssl x509 -req` issued by default until OpenSSL 3.2.
+//! - A client certificate that is itself in the truststore. `openssl req -x509` marks it as a CA certificate.
 
 use std::sync::Arc;
 
@@ -32,9 +33,10 @@ pub(super) fn key_matches(key: &[u8], certificate: &[u8]) -> Result<bool, ErrorS
     Ok(X509::from_der(certificate)?.public_key()?.public_eq(&key))
 }
 
-/// Verifies version 1 client certificates with OpenSSL, and leaves all others to rustls.
+/// Verifies these client certificates with OpenSSL, and leaves all others to rustls.
 pub(super) struct Verifier {
     standard: Arc<dyn ClientCertVerifier>,
+    trusted: Vec<Vec<u8>>,
     roots: X509Store,
     algorithms: WebPkiSupportedAlgorithms,
 }
@@ -42,11 +44,11 @@ pub(super) struct Verifier {
 impl Verifier {
     pub(super) fn new(
         standard: Arc<dyn ClientCertVerifier>,
-        trusted: &[Vec<u8>],
+        trusted: Vec<Vec<u8>>,
         algorithms: WebPkiSupportedAlgorithms,
     ) -> Result<Self, ErrorStack> {
         let mut roots = X509StoreBuilder::new()?;
-        for certificate in trusted {
+        for certificate in &trusted {
             roots.add_cert(X509::from_der(certificate)?)?;
         }
         let mut parameters = X509VerifyParam::new()?;
@@ -55,7 +57,7 @@ impl Verifier {
         // Every certificate in the truststore is a trust anchor, even if it is not self-signed.
         parameters.set_flags(X509VerifyFlags::PARTIAL_CHAIN)?;
         roots.set_param(&parameters)?;
-        Ok(Self { standard, roots: roots.build(), algorithms })
+        Ok(Self { standard, trusted, roots: roots.build(), algorithms })
     }
 
     fn is_trusted(&self, certificate: &[u8], intermediates: &[CertificateDer<'_>]) -> Result<bool, ErrorStack> {
@@ -98,7 +100,9 @@ impl ClientCertVerifier for Verifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        match as_version1(certificate) {
+        let is_in_truststore = self.trusted.iter().any(|trusted| trusted[..] == certificate[..]);
+        let parsed = X509Certificate::from_der(certificate).ok().map(|(_, parsed)| parsed);
+        match parsed.filter(|parsed| is_in_truststore || parsed.version() == X509Version::V1) {
             None => self.standard.verify_client_cert(certificate, intermediates, now),
             Some(parsed) if !parsed.validity().is_valid() => Err(CertificateError::Expired.into()),
             Some(_) if self.is_trusted(certificate, intermediates).unwrap_or(false) => {
