@@ -4,6 +4,7 @@
 //! is dropped silently.
 
 mod cluster;
+mod exposure;
 mod images;
 mod listeners;
 mod options;
@@ -17,7 +18,10 @@ mod users;
 
 use std::path::PathBuf;
 
-use gateway::config::{Config, ListenerConfig, ListenerSecurity};
+use gateway::{
+    StartError, TlsError,
+    config::{ClientAuth, Config, ListenerConfig, ListenerSecurity},
+};
 use tracing::{info, warn};
 
 use self::{listeners::Fallback, scopes::Scopes, settings::Settings, unused::Unused, users::Users};
@@ -37,6 +41,8 @@ pub(crate) struct KafkaConfig {
     pub(crate) multi_broker_setting: Option<String>,
     /// The node is a KRaft controller and not a broker.
     pub(crate) is_controller_only: bool,
+    /// The broker expects ZooKeeper to assign its ID.
+    pub(crate) needs_generated_id: bool,
     unused: Unused,
     warnings: Vec<String>,
 }
@@ -73,32 +79,35 @@ pub(crate) fn load(
         log_dirs: log_dirs.iter().flat_map(|dirs| dirs.items()).map(PathBuf::from).collect(),
         multi_broker_setting: cluster::multi_broker_setting(&settings),
         is_controller_only: cluster::is_controller_only(&settings),
+        needs_generated_id: cluster::needs_generated_id(&settings) && !options.overrides("node.id"),
         ..KafkaConfig::default()
     };
     if kafka.is_controller_only {
         return Ok((parse(&Defaults::new())?, kafka));
     }
     let is_bitnami = sources.is_standalone && images::bitnami::is_used(sources.variables);
-    let fallback = match (sources.is_standalone, is_bitnami) {
-        (false, _) => Fallback::Loopback,
-        (true, false) => Fallback::Localhost,
-        (true, true) => Fallback::HostName,
+    let fallback = match sources.is_standalone {
+        false => Fallback::Loopback,
+        true if is_bitnami || sources.variables.contains_key(images::bitnami::ALLOW_PLAINTEXT) => Fallback::HostName,
+        true => Fallback::Localhost,
     };
-    let inactive_listeners = listeners::complete(&mut settings, options, fallback)?;
-    let origins = settings.clone();
-    let explain = |error: String| options.explain(&error, &origins);
+    let completed = listeners::complete(&mut settings, options, fallback)?;
     let mut defaults = options.kafka_defaults();
-    defaults.extend(options.take(&mut settings, listeners::SETTINGS)?);
-    let listeners = parse(&defaults)?.server.listeners().map_err(|error| explain(error.to_string()))?;
+    defaults.extend(options.take(&mut settings.clone(), listeners::SETTINGS)?);
+    let listeners = parse(&defaults)?.server.listeners();
+    let listeners = listeners.map_err(|error| options.explain(&error.to_string(), &settings))?;
 
-    let mut users = Users::from_java_options(sources.variables)?;
+    let mut users = Users::from_java_options(sources.variables, &mut settings)?;
+    kafka.warnings.extend(exposure::check(&settings, &users, &listeners, completed.is_default)?);
+    exposure::check_java_options(sources.variables, &listeners)?;
     if is_bitnami {
-        images::bitnami::apply(&mut settings, &mut users, &listeners)?;
+        images::bitnami::apply(&mut settings, &mut users, &listeners, options)?;
     }
     images::confluent::apply(&mut settings, &listeners)?;
     let topics = images::wurstmeister::take_topics(&mut settings, sources.variables)?;
     kafka.multi_broker_setting = kafka.multi_broker_setting.or(topics.replicated_by);
-    let mut scopes = Scopes::take(&mut settings, &listeners, &inactive_listeners)?;
+    let mut scopes = Scopes::take(&mut settings, &listeners, &completed.known_names)?;
+    let (origins, listener_origins) = (settings.clone(), scopes.clone());
     security::translate(&mut settings, options)?;
     let topic_defaults = topic_defaults::take(&mut settings)?;
     options.fit_limits(&mut settings, &mut defaults, &mut kafka.warnings);
@@ -119,7 +128,7 @@ pub(crate) fn load(
             let found = users.of_listener(&listener.name, &security.mechanisms, scope, &settings)?;
             security.plain_users = found.plain.filter(|_| options.own_value("sasl_plain_passwords").is_none());
             config.server.sasl.add_scram.extend(found.scram);
-            kafka.warnings.extend(found.warning);
+            kafka.warnings.extend(found.warning.filter(|_| !options.defines_users()));
         }
         config.server.listener_security.insert(listener.name.clone(), security);
     }
@@ -127,8 +136,13 @@ pub(crate) fn load(
         users::take_global_settings(&mut settings);
     }
     kafka.unused = unused::classify(settings.into_entries().chain(scopes.into_entries()))?;
-    config.check().map_err(|error| explain(error.to_string()))?;
-    gateway::check_certificates(&config.server).map_err(|error| explain(error.to_string()))?;
+    config.check().map_err(|error| options.explain(&error.to_string(), &origins))?;
+    gateway::check_certificates(&config.server).map_err(|error| match &error {
+        StartError::Tls(TlsError::Listener(name, _)) => {
+            options.explain(&error.to_string(), &listener_origins.effective(name, origins))
+        }
+        _ => options.explain(&error.to_string(), &origins),
+    })?;
     Ok((config, kafka))
 }
 
@@ -151,7 +165,7 @@ fn listener_security(
     let server = parse(&defaults)?.server;
     let mut tls = server.tls;
     if ignores_client_auth {
-        tls.ssl_client_auth = gateway::config::ClientAuth::None;
+        tls.ssl_client_auth = ClientAuth::None;
     }
     Ok(ListenerSecurity { tls, mechanisms: server.sasl.sasl_enabled_mechanisms, plain_users: None })
 }

@@ -199,7 +199,7 @@ pub(crate) struct UsersOptions {
 /// The settings of this process. Help and usage errors end it here, with clap's own text.
 pub(crate) fn from_process() -> Result<Cli, Failure> {
     let variables: BTreeMap<String, String> = std::env::vars_os()
-        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.to_string_lossy().into_owned())))
         .collect();
     parse(&std::env::args_os().collect::<Vec<_>>(), &variables, |error| error.exit())
 }

@@ -5,6 +5,7 @@ mod init;
 mod postgres;
 
 use std::{
+    hash::{DefaultHasher, Hash, Hasher},
     net::{SocketAddr, TcpListener},
     path::PathBuf,
     time::Duration,
@@ -13,7 +14,7 @@ use std::{
 use clap::Args;
 use gateway::{
     Handle,
-    config::{Config, ListenAddress, Secret},
+    config::{Config, ListenAddress, Secret, ServerConfig},
 };
 use tokio::time::sleep;
 use tracing::{info, warn};
@@ -74,10 +75,14 @@ pub(crate) async fn run(mut options: StandaloneOptions, kafka: KafkaConfig) -> R
         return idle(&mut signals).await;
     }
     avoid_busy_http_port(&mut options.config.server.http_listen);
+    // An unset ${VARIABLE} in a Compose file is empty.
+    let has_database = options.config.store.postgres.database_url.as_ref().is_some_and(|url| !url.trim().is_empty());
+    if has_database && kafka.needs_generated_id {
+        options.config.server.node_id = generated_id(&options.config.server);
+    }
     let node_id = options.config.server.node_id;
     let dir = data_dir::choose(options.data_dir.as_deref(), &kafka.log_dirs);
-    // An unset ${VARIABLE} in a Compose file is empty.
-    if options.config.store.postgres.database_url.as_ref().is_some_and(|url| !url.trim().is_empty()) {
+    if has_database {
         if options.postgres_only {
             return Err(Failure::refused("--postgres-only conflicts with a database URL; unset one of them"));
         }
@@ -135,6 +140,17 @@ async fn announce(handle: &Handle, node_id: i32) {
         let line = "pgqueue-gateway advertises the new listeners: Checking need to trigger auto leader balancing";
         let _ = output::print(&[line.to_owned()]);
     }
+}
+
+/// ZooKeeper would assign a unique ID above 1000. The addresses distinguish brokers, and do not change on a restart.
+fn generated_id(server: &ServerConfig) -> i32 {
+    let mut hasher = DefaultHasher::new();
+    server.advertise.as_ref().map(ToString::to_string).hash(&mut hasher);
+    server.listen.to_string().hash(&mut hasher);
+    if server.advertise.is_none() {
+        nix::unistd::gethostname().ok().hash(&mut hasher);
+    }
+    1001 + (hasher.finish() % 1_000_000) as i32
 }
 
 /// A Kafka configuration knows nothing of the HTTP port, so several brokers on one host would collide on the default.

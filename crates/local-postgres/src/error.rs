@@ -28,7 +28,7 @@ pub enum Error {
 
     /// The operating system user of the server cannot enter the directory.
     #[error(
-        "PostgreSQL runs as operating system user '{user}', which cannot access {}; choose a --data-dir whose parent \
+        "PostgreSQL runs as operating system user '{user}', which cannot access {}; choose a --data-dir or log.dirs whose parent \
          directories that user can access", blocked.display()
     )]
     Unreachable {
@@ -40,7 +40,7 @@ pub enum Error {
 
     /// Another living process uses the directory.
     #[error(
-        "data directory {} is in use by another process; stop that process or choose a different --data-dir",
+        "data directory {} is in use by another process; stop that process or choose a different --data-dir or log.dirs",
         .0.display()
     )]
     InUse(PathBuf),

@@ -376,7 +376,8 @@ fn run_with_input(name: &str, mut command: Command, stdin: Stdio) -> Result<(), 
     let text = String::from_utf8_lossy(if output.stderr.is_empty() { &output.stdout } else { &output.stderr });
     // After its error, initdb reports that it removes the unfinished directory.
     let is_reason = |line: &&str| !line.trim().is_empty() && !line.starts_with("initdb: removing");
-    let message = text.lines().rfind(is_reason).unwrap_or("no error output").to_owned();
+    let fatal = text.lines().find(|line| line.contains("FATAL:") || line.contains("PANIC:"));
+    let message = fatal.or_else(|| text.lines().rfind(is_reason)).unwrap_or("no error output").to_owned();
     Err(Error::Program { program: name.to_owned(), message })
 }
 

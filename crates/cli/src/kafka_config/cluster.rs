@@ -14,6 +14,10 @@ pub(super) fn is_controller_only(settings: &Settings) -> bool {
     has_only_role(settings, "controller")
 }
 
+pub(super) fn needs_generated_id(settings: &Settings) -> bool {
+    settings.get("zookeeper.connect").is_some() && settings.get("node.id").is_none()
+}
+
 /// Describes a setting that only makes sense if there are other nodes.
 pub(super) fn multi_broker_setting(settings: &Settings) -> Option<String> {
     let number = |setting: &Setting| setting.value.parse::<i32>().ok();

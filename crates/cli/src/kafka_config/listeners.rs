@@ -1,5 +1,7 @@
 //! Completes `listeners` and `advertised.listeners` as Kafka and its images do, and removes controller listeners.
 
+use std::collections::BTreeMap;
+
 use super::{
     options::Options,
     settings::{Setting, Settings},
@@ -26,51 +28,83 @@ pub(super) enum Fallback {
     HostName,
 }
 
-/// Returns the names that the settings mention but that do not become listeners.
-pub(super) fn complete(settings: &mut Settings, options: &Options, fallback: Fallback) -> Result<Vec<String>, String> {
-    let mut inactive: Vec<String> = Vec::new();
-    if let Some(map) = settings.get(PROTOCOLS) {
-        inactive.extend(map.items().filter_map(|item| Some(item.split_once(':')?.0.to_uppercase())));
-        settings.set(PROTOCOLS, map.with(map.items().collect::<Vec<_>>().join(",")));
-    }
-    // The default of confluentinc/confluent-local.
-    settings.set_default(PROTOCOLS, Setting::new("PLAINTEXT_HOST:PLAINTEXT", PROTOCOLS));
+pub(super) struct Completed {
+    /// The names that the settings mention, including those that do not become listeners.
+    pub(super) known_names: Vec<String>,
+    /// Neither Kafka's settings nor `--listen` define a listener.
+    pub(super) is_default: bool,
+}
+
+pub(super) fn complete(settings: &mut Settings, options: &Options, fallback: Fallback) -> Result<Completed, String> {
+    let protocols = normalize_protocols(settings, options);
     apply_host_and_port(settings);
     let own_listen = options.own_value("listen").map(|value| parse(value.split(',')));
-    let advertised = match options.own_value("advertise") {
-        Some(value) => Some(Setting::new(value, "--advertise")),
-        None => settings.take(ADVERTISED),
-    };
+    let advertised = settings.take(ADVERTISED);
     let mut advertised_list = advertised.iter().flat_map(|setting| parse(setting.items())).collect::<Vec<_>>();
     let controllers = controller_names(settings, &advertised_list);
-    advertised_list.retain(|(name, _)| !controllers.contains(name));
-
     let (listen, mut list) = match (settings.take(LISTENERS), &advertised) {
         (Some(setting), _) => (setting.clone(), parse(setting.items())),
-        // Our own --advertise is often a published port, which says nothing about the port to bind.
-        (None, Some(setting)) if options.own_value("advertise").is_none() => {
-            let on_all_interfaces = |(name, address): &Listener| (name.clone(), format!(":{}", port(address)));
-            (setting.clone(), advertised_list.iter().map(on_all_interfaces).collect())
-        }
-        (None, _) if fallback == Fallback::Loopback => return Ok(inactive),
-        (None, _) => {
-            if fallback == Fallback::Localhost && own_listen.is_none() && advertised.is_none() {
-                settings.set(ADVERTISED, Setting::new("PLAINTEXT://localhost:9092", ADVERTISED));
+        (None, Some(setting)) => (setting.clone(), advertised_list.iter().map(on_all_interfaces).collect()),
+        (None, None) => {
+            let is_default = own_listen.is_none();
+            if is_default {
+                apply_fallback(settings, fallback);
             }
-            (Setting::new("PLAINTEXT://:9092", LISTENERS), parse(["PLAINTEXT://:9092"]))
+            return Ok(Completed { known_names: protocols.into_keys().chain(controllers).collect(), is_default });
         }
     };
-    inactive.extend(list.iter().chain(&advertised_list).map(|(name, _)| name.clone()).chain(controllers.clone()));
+    let names = list.iter().chain(&advertised_list).map(|(name, _)| name);
+    let known_names = names.chain(protocols.keys()).chain(&controllers).cloned().collect();
     list.retain(|(name, _)| !controllers.contains(name));
+    advertised_list.retain(|(name, _)| !controllers.contains(name));
+
+    let is_secured = |(name, _): &Listener| {
+        ["SSL", "SASL_PLAINTEXT", "SASL_SSL"].contains(&protocols.get(name).unwrap_or(name).as_str())
+    };
     match &own_listen {
+        Some(own) if list.iter().any(is_secured) && !own.iter().any(is_secured) => {
+            return Err(listen.unenforceable(
+                "--listen or PGQUEUE_GATEWAY_LISTEN replaces its SASL or TLS listeners with plaintext ones; remove \
+                 one of the two",
+            ));
+        }
         Some(own) => advertised_list.retain(|(name, _)| own.iter().any(|(own_name, _)| own_name == name)),
         None if list.is_empty() => return Err(listen.invalid("a broker needs a listener that is not a controller's")),
-        None => settings.set(LISTENERS, listen.with(join(&list))),
+        None => {
+            // Kafka accepts 0.0.0.0 for a listener that advertised.listeners omits.
+            for listener in list.iter_mut().filter(|(_, address)| address.starts_with("0.0.0.0:")) {
+                if advertised.is_some() && advertised_list.iter().all(|(name, _)| *name != listener.0) {
+                    *listener = on_all_interfaces(listener);
+                }
+            }
+            settings.set(LISTENERS, listen.with(join(&list)));
+        }
     }
     if let Some(advertised) = advertised.filter(|_| !advertised_list.is_empty()) {
         settings.set(ADVERTISED, advertised.with(join(&advertised_list)));
     }
-    Ok(inactive)
+    Ok(Completed { known_names, is_default: false })
+}
+
+/// Removes white space from the protocol map, and returns the protocols by listener name.
+fn normalize_protocols(settings: &mut Settings, options: &Options) -> BTreeMap<String, String> {
+    // The default of confluentinc/confluent-local.
+    let map = settings.take(PROTOCOLS).unwrap_or_else(|| Setting::new("PLAINTEXT_HOST:PLAINTEXT", PROTOCOLS));
+    let text: String = map.items().collect::<Vec<_>>().join(",").split_whitespace().collect();
+    let own = options.own_value("listener_security_protocol_map").unwrap_or_default();
+    let entries = text.split(',').chain(own.split(',')).filter_map(|entry| entry.trim().split_once(':'));
+    let protocols = entries.map(|(name, protocol)| (name.to_uppercase(), protocol.to_uppercase())).collect();
+    settings.set(PROTOCOLS, map.with(text));
+    protocols
+}
+
+fn apply_fallback(settings: &mut Settings, fallback: Fallback) {
+    if fallback != Fallback::Loopback {
+        settings.set(LISTENERS, Setting::new("PLAINTEXT://:9092", LISTENERS));
+    }
+    if fallback == Fallback::Localhost {
+        settings.set(ADVERTISED, Setting::new("PLAINTEXT://localhost:9092", ADVERTISED));
+    }
 }
 
 /// The settings that preceded `listeners`, which wurstmeister's image still uses.
@@ -94,7 +128,7 @@ fn apply_host_and_port(settings: &mut Settings) {
 
 /// The images' default configurations call the controller listener `CONTROLLER`.
 fn controller_names(settings: &Settings, advertised: &[Listener]) -> Vec<String> {
-    let is_kraft = settings.get("process.roles").is_some();
+    let is_kraft = settings.get("process.roles").or(settings.get("controller.quorum.voters")).is_some();
     match settings.get("controller.listener.names") {
         Some(names) => names.items().map(str::to_uppercase).collect(),
         None if !is_kraft && advertised.iter().any(|(name, _)| name == "CONTROLLER") => Vec::new(),
@@ -110,8 +144,8 @@ fn parse<'i>(items: impl IntoIterator<Item = &'i str>) -> Vec<Listener> {
     items.into_iter().map(listener).collect()
 }
 
-fn port(address: &str) -> &str {
-    address.rsplit(':').next().unwrap_or_default()
+fn on_all_interfaces((name, address): &Listener) -> Listener {
+    (name.clone(), format!(":{}", address.rsplit(':').next().unwrap_or_default()))
 }
 
 fn join(listeners: &[Listener]) -> String {

@@ -51,6 +51,11 @@ impl Options {
         self.by_setting.get(setting).is_some_and(|option| self.own.contains_key(option.get_id().as_str()))
     }
 
+    /// Whether a flag or one of our variables supplies SASL users.
+    pub(super) fn defines_users(&self) -> bool {
+        self.own.contains_key("add_scram") || self.own.contains_key("sasl_plain_passwords")
+    }
+
     /// Kafka's defaults, where the gateway's differ in a way that applications notice.
     pub(super) fn kafka_defaults(&self) -> Defaults {
         let mut defaults = Defaults::from([("num_partitions".to_owned(), "1".to_owned())]);

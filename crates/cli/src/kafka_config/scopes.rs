@@ -12,7 +12,7 @@ const MECHANISMS: [&str; 5] = ["plain.", "scram.sha.256.", "scram.sha.512.", "oa
 const FAMILIES: [&str; 6] = ["ssl.", "sasl.", "max.", "connections.", "principal.", "num."];
 
 /// Each listener's settings, without the prefix.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Scopes {
     by_listener: BTreeMap<String, Settings>,
     /// The settings of listeners that the gateway does not open, such as a controller's.
@@ -34,7 +34,7 @@ impl Scopes {
         let mut scopes = Self::default();
         let names: Vec<&String> = listeners.iter().map(|listener| &listener.name).chain(inactive).collect();
         for (name, setting) in global.take_matching(|name| name.starts_with(PREFIX)) {
-            match split(&fold(&name[PREFIX.len()..]), &names) {
+            match split(&name[PREFIX.len()..], &names) {
                 Some((listener, name)) if listeners.iter().any(|active| active.name == *listener) => {
                     scopes.insert(listener, &name, setting)?;
                 }
@@ -49,6 +49,14 @@ impl Scopes {
 
     pub(super) fn of(&mut self, listener: &str) -> &mut Settings {
         self.by_listener.entry(listener.to_owned()).or_default()
+    }
+
+    /// `global` with a listener's own settings applied.
+    pub(super) fn effective(mut self, listener: &str, mut global: Settings) -> Settings {
+        for (name, setting) in self.by_listener.remove(listener).unwrap_or_default().into_entries() {
+            global.set(&name, setting);
+        }
+        global
     }
 
     /// The settings that nothing has taken.
@@ -112,13 +120,15 @@ pub(super) fn split_mechanism(name: &str) -> (&str, &str) {
     name.split_at(MECHANISMS.iter().find(|prefix| name.starts_with(**prefix)).map_or(0, |prefix| prefix.len()))
 }
 
-/// Splits a folded name into a listener and a setting. With the listeners `SASL` and `SASL_SSL`, only the beginning of
-/// the rest shows which one `sasl.ssl.keystore.location` belongs to.
+/// Splits a name into a listener and a folded setting. A listener that is spelled exactly is preferred, as in Kafka.
+/// Otherwise a period can stand for an underscore, which is how most people write `SASL_SSL` in a variable's name.
 fn split<'l>(name: &str, listeners: &[&'l String]) -> Option<(&'l String, String)> {
+    let folded = fold(name);
     let candidate = |listener: &&'l String| {
-        let rest = name.strip_prefix(&fold(listener))?.strip_prefix('.')?;
+        let rest = folded.strip_prefix(&fold(listener))?.strip_prefix('.')?;
         let is_setting = FAMILIES.iter().any(|family| split_mechanism(rest).1.starts_with(family));
         is_setting.then(|| (*listener, rest.to_owned()))
     };
-    listeners.iter().filter_map(candidate).min_by_key(|(_, rest)| rest.len())
+    let rank = |(listener, rest): &(&String, String)| (!name.starts_with(&listener.to_lowercase()), rest.len());
+    listeners.iter().filter_map(candidate).min_by_key(rank)
 }

@@ -6,8 +6,9 @@ use super::settings::{Setting, Settings};
 use crate::service_links;
 
 /// Other names of settings: Kafka's older names, and those of Bitnami's image.
-const ALIASES: [(&str, &str); 4] = [
+const ALIASES: [(&str, &str); 5] = [
     ("broker.id", "node.id"),
+    ("delegation.token.master.key", "delegation.token.secret.key"),
     ("kraft.cluster.id", "cluster.id"),
     ("max.message.bytes", "message.max.bytes"),
     ("max.partition.fetch.bytes", "replica.fetch.max.bytes"),
@@ -29,20 +30,30 @@ impl Sources<'_> {
         let mut settings = Settings::default();
         if let Some(file) = self.file {
             for (name, value) in java_config::properties::read(file).map_err(|error| error.to_string())? {
-                insert(&mut settings, &name, &value, format!("{name} in {}", file.display()));
+                let origin = format!("{} in {}", printable(&name), file.display());
+                if name.starts_with("KAFKA_") {
+                    return Err(format!("{origin} is an environment variable; use the property's name in this file"));
+                }
+                insert(&mut settings, &name, &value, origin);
             }
         }
         if self.is_standalone {
-            self.read_variables(&mut settings);
+            self.read_variables(&mut settings)?;
         }
-        for assignment in self.overrides {
-            let (name, value) = assignment.split_once('=').ok_or("invalid --override; expected NAME=VALUE")?;
+        // Bitnami's image appends this variable to the broker's command line.
+        let flags = settings.take("extra.flags");
+        let flags = flags.iter().flat_map(|flags| flags.value.split_whitespace()).filter(|word| *word != "--override");
+        let flags = flags.map(|word| word.trim_start_matches("--override="));
+        for assignment in flags.chain(self.overrides.iter().map(String::as_str)) {
+            let (name, value) = assignment
+                .split_once('=')
+                .ok_or("invalid --override or KAFKA_EXTRA_FLAGS; expected --override NAME=VALUE")?;
             insert(&mut settings, name.trim(), value, format!("--override {name}"));
         }
         Ok(settings)
     }
 
-    fn read_variables(&self, settings: &mut Settings) {
+    fn read_variables(&self, settings: &mut Settings) -> Result<(), String> {
         if let Some(id) = self.variables.get("CLUSTER_ID") {
             insert(settings, "cluster.id", id, "CLUSTER_ID".to_owned());
         }
@@ -52,9 +63,13 @@ impl Sources<'_> {
         let (bitnami, others): (Vec<_>, Vec<_>) = variables.partition(|(name, _)| name.starts_with("KAFKA_CFG_"));
         for (variable, value) in others.into_iter().chain(bitnami) {
             if let Some(name) = variable.strip_prefix("KAFKA_CFG_").or_else(|| variable.strip_prefix("KAFKA_")) {
+                if value.contains(char::REPLACEMENT_CHARACTER) {
+                    return Err(format!("the value of {variable} is not valid UTF-8"));
+                }
                 insert(settings, &property_name(name), value, variable.clone());
             }
         }
+        Ok(())
     }
 }
 
@@ -66,6 +81,13 @@ fn insert(settings: &mut Settings, name: &str, value: &str, origin: String) {
     if !value.is_empty() && !requests_generated_id {
         settings.set(name, Setting::new(value, origin));
     }
+}
+
+/// A line of a private key becomes a property name if its backslash is missing, and must not reach the log.
+fn printable(name: &str) -> &str {
+    let is_base64 =
+        !name.contains(['.', '_']) && name.contains(char::is_uppercase) && name.contains(char::is_lowercase);
+    if is_base64 { "(a line that is not a setting)" } else { name }
 }
 
 /// One underscore stands for a period, two for an underscore and three for a hyphen.

@@ -80,6 +80,12 @@ fn listeners_are_completed_as_the_images_do() {
              KAFKA_CONTROLLER_LISTENER_NAMES=quorum",
             "PLAINTEXT://kafka:9092",
         ),
+        (
+            "KAFKA_LISTENERS=A://0.0.0.0:1,B://0.0.0.0:2\nKAFKA_ADVERTISED_LISTENERS=A://a:1
+             KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=A: PLAINTEXT, B :PLAINTEXT",
+            "A://0.0.0.0:1 as a:1, B://:2",
+        ),
+        ("KAFKA_EXTRA_FLAGS=--override listeners=PLAINTEXT://:1 --override=node.id=2", "PLAINTEXT://:1"),
         ("KAFKA_LISTENERS=PLAINTEXT://:1\nKAFKA_CFG_LISTENERS=PLAINTEXT://:2,CONTROLLER://:3", "PLAINTEXT://:2"),
     ] {
         assert_eq!(listeners(&standalone(environment)), expected, "{environment}");
@@ -117,7 +123,7 @@ fn settings_are_derived_from_the_help_texts() {
         // The value is not valid for every option, but an error must not call the setting unknown.
         match load(&["standalone", "--override", &format!("{name}=7000")], "") {
             Ok((_, kafka)) => {
-                assert!(kafka.unused.unknown.is_empty() && kafka.unused.not_applicable.is_empty(), "{name}")
+                assert!(kafka.unused.unknown.is_empty() && kafka.unused.not_applicable.is_empty(), "{name}");
             }
             Err(error) => assert!(error.contains(name) && !error.contains("it is unknown"), "{name}: {error}"),
         }
@@ -241,6 +247,34 @@ fn only_a_listeners_own_setting_requests_certificates_with_sasl() {
     assert_eq!(modes, [ClientAuth::Required, ClientAuth::None, ClientAuth::Requested]);
 }
 
+#[test]
+fn our_own_listener_options_do_not_drop_authentication() {
+    let environment = "KAFKA_ADVERTISED_LISTENERS=EXT://a:1\nKAFKA_LISTENER_SECURITY_PROTOCOL_MAP=EXT:SASL_PLAINTEXT";
+    let config = load(&["standalone", "--advertise", "b:2"], environment).unwrap().0;
+    assert_eq!(listeners(&config), "EXT://:1 as b:2");
+    let error = load(&["standalone", "--listen", "localhost:1"], environment).map(drop).unwrap_err();
+    assert!(error.contains("KAFKA_ADVERTISED_LISTENERS") && error.contains("--listen"), "{error}");
+}
+
+#[test]
+fn mistakes_in_a_file_neither_open_a_listener_nor_reveal_a_key() {
+    let file = TemporaryFile::new("KAFKA_LISTENERS=SASL_SSL://:9092");
+    assert!(load(&["standalone", file.path()], "").is_err_and(|error| error.contains("is an environment variable")));
+    let file = TemporaryFile::new("lastLineOfAKey==");
+    assert_eq!(load(&["standalone", file.path()], "").unwrap().1.unused.unknown, ["(a line that is not a setting)"]);
+}
+
+#[test]
+fn an_exactly_spelled_listener_is_preferred() {
+    let config = standalone(&format!(
+        "KAFKA_LISTENERS=EXT://:1,EXT_PLAIN://:2\nKAFKA_SASL_ENABLED_MECHANISMS=PLAIN
+         KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=EXT:SASL_PLAINTEXT,EXT_PLAIN:SASL_PLAINTEXT
+         KAFKA_LISTENER_NAME_EXT_PLAIN_SASL_JAAS_CONFIG={PLAIN} user_a=a;
+         KAFKA_LISTENER_NAME_EXT_PLAIN_PLAIN_SASL_JAAS_CONFIG={PLAIN} user_b=b;"
+    ));
+    assert_eq!([plain_users(&config, "EXT"), plain_users(&config, "EXT_PLAIN")], [["a:a"], ["b:b"]]);
+}
+
 /// The error must name the last variable of each case.
 #[test]
 fn settings_that_cannot_be_honored_are_named() {
@@ -266,14 +300,21 @@ fn settings_that_cannot_be_honored_are_named() {
         "KAFKA_LISTENERS=EXTERNAL://:9093",
         "KAFKA_ADVERTISED_LISTENERS=EXTERNAL://kafka:9093",
         "KAFKA_OPTS=-Djava.security.auth.login.config=/no/such/file",
+        "KAFKA_MAX_CONNECTIONS_PER_IP_OVERRIDES=127.0.0.1:0",
+        "KAFKA_LISTENERS=SASL_SSL://:9092\u{fffd}",
+        "KAFKA_LISTENER=SSL://:9092\nKAFKA_SSL_KEYSTORE_LOCATION=/keystore",
+        "KAFKA_CLIENT_USERS=a\nKAFKA_CLIENT_PASSWORDS=hidden",
+        &format!("{tls}\nKAFKA_OPTS=-Djdk.tls.disabledAlgorithms=TLSv1.2"),
+        &format!("{tls}\nKAFKA_LISTENER_NAME_SSL_SSL_KEYSTORE_PASSWORD=hidden"),
+        &format!("{tls}\nKAFKA_SSL_KEYSTORE_LOCATION=/no/such/file"),
         "KAFKA_NUM_PARTITIONS=many",
         "KAFKA_LOG_RETENTION_HOURS=1h",
         "KAFKA_LOG_CLEANUP_POLICY=shred",
         "KAFKA_CREATE_TOPICS=a/b:1:1",
-        "KAFKA_CLIENT_PASSWORDS=hidden\nKAFKA_CLIENT_USERS=a,b",
+        &format!("{SASL}\nKAFKA_CLIENT_PASSWORDS=hidden\nKAFKA_CLIENT_USERS=a,b"),
         &format!("KAFKA_SASL_JAAS_CONFIG={PLAIN} user_a=hidden;"),
         &format!("{tls}\nKAFKA_SSL_KEYSTORE_PASSWORD=hidden"),
-        &format!("{tls}\nKAFKA_SSL_KEYSTORE_CREDENTIALS=no-such-file"),
+        &format!("{tls}\nKAFKA_SSL_KEYSTORE_CREDENTIALS=hidden"),
         &format!("{SASL}\nKAFKA_OPTS=-Djava.security.auth.login.config={}", other_section.path()),
         &format!("{SASL}\n{jaas}={PLAIN} user_a=hidden"),
         &format!("{SASL}\n{jaas}={PLAIN} user_a=\"${{hidden}}\";"),

@@ -11,16 +11,20 @@ const NOT_APPLICABLE: &[&str] = &[
     // ZooKeeper and the KRaft quorum
     "zookeeper.*", "controller.*", "process.roles", "metadata.*", "broker.*", "reserved.broker.max.id", "kraft.*",
     "enable.kraft", "initial.controllers", "early.start.listeners", "controlled.shutdown.*", "unstable.*",
+    "initial.broker.registration.timeout.ms", "group.coordinator.*",
     // Replication
     "*.replication.factor", "*.min.isr", "min.insync.replicas", "replica.*", "leader.*", "follower.*",
     "auto.leader.rebalance.enable", "unclean.leader.election.*", "offsets.topic.*", "offsets.commit.*",
-    "transaction.state.log.*", "share.coordinator.*",
+    "transaction.state.log.*", "share.coordinator.*", "replication.*", "alter.log.dirs.*",
     // Connections from a broker to other brokers
     "*inter.broker*", "control.plane.listener.name", "sasl.mechanism.controller.protocol", "sasl.login.*",
-    "sasl.client.callback.handler.class", "sasl.oauthbearer.token.endpoint.url", "sasl.kerberos.service.name",
-    "ssl.endpoint.identification.algorithm",
-    // Client settings, which Kafka's brokers ignore too
-    "security.protocol", "sasl.mechanism", "producer.*", "consumer.*", "max.request.size",
+    "sasl.client.callback.handler.class", "sasl.oauthbearer.token.endpoint.url", "request.timeout.ms",
+    "ssl.endpoint.identification.algorithm", "socket.connection.setup.*",
+    // Kerberos, which stops the start if sasl.enabled.mechanisms names it, and tuning that restricts no access
+    "sasl.kerberos.*", "sasl.oauthbearer.jwks.endpoint.re*", "sasl.server.max.receive.size", "ssl.allow.*.changes",
+    "connection.failed.authentication.delay.ms", "delegation.token.expiry.check.interval.ms",
+    // Client settings and common mistakes, which Kafka's brokers ignore too
+    "security.protocol", "sasl.mechanism", "producer.*", "consumer.*", "max.request.size", "ssl.enabled.mechanisms",
     // Superseded by listeners and advertised.listeners
     "port", "host.name", "advertised.port", "advertised.host.name",
     // The JVM, JMX, metrics reporters and log4j
@@ -29,6 +33,8 @@ const NOT_APPLICABLE: &[&str] = &[
     // Threads, buffers and segment files
     "num.*.threads*", "num.replica.*", "background.threads", "socket.*.buffer.bytes", "queued.max.*", "log.segment.*",
     "log.roll.*", "log.flush.*", "log.index.*", "log.cleaner.*", "log.preallocate", "log.message.format.version",
+    // Start scripts
+    "allow.plaintext.listener", "port.number", "volume.dir", "daemon.*", "skip.kraft.storage.init", "restart.*",
     // Other services in the same image
     "confluent.*", "rest.*", "kafka.rest.*", "schema.registry.*",
 ];
@@ -37,7 +43,7 @@ const NOT_APPLICABLE: &[&str] = &[
 #[rustfmt::skip]
 const SECURITY: &[&str] = &[
     "*ssl.*", "*sasl.*", "*tls.*", "*jaas*", "*security*", "*authori*", "*authentic*", "*principal*", "*super.user*",
-    "*.acl.*", "*delegation.token*", "*.policy.class.name", "config.providers*",
+    "*.acl.*", "*delegation.token*", "*.policy.class.name", "config.providers*", "max.connections.per.ip.overrides",
 ];
 
 /// The origins of the ignored settings.

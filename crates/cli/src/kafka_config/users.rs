@@ -13,7 +13,7 @@ use super::{
 const SETTING: &str = "sasl.jaas.config";
 const SECTION: &str = "KafkaServer";
 /// The variables through which Kafka's start script and the JVM accept system properties.
-const JAVA_OPTIONS: [&str; 3] = ["KAFKA_OPTS", "EXTRA_ARGS", "JAVA_TOOL_OPTIONS"];
+pub(super) const JAVA_OPTIONS: [&str; 4] = ["KAFKA_OPTS", "EXTRA_ARGS", "JAVA_TOOL_OPTIONS", "KAFKA_JMX_OPTS"];
 
 const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
 const SCRAM_MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule";
@@ -37,17 +37,27 @@ pub(super) struct ListenerUsers {
 }
 
 impl Users {
-    pub(super) fn from_java_options(variables: &BTreeMap<String, String>) -> Result<Self, String> {
+    pub(super) fn from_java_options(
+        variables: &BTreeMap<String, String>,
+        settings: &mut Settings,
+    ) -> Result<Self, String> {
         let mut users = Self::default();
         let named = |variable| Some((jaas::file_in(variables.get(variable)?)?, variable));
         if let Some((path, variable)) = JAVA_OPTIONS.into_iter().find_map(named) {
             users.read_file(&path, &format!("java.security.auth.login.config in {variable}"))?;
+            settings.take_matching(|name| variable == "KAFKA_OPTS" && name == "opts");
         }
         Ok(users)
     }
 
     pub(super) fn has_file(&self) -> bool {
         self.file.is_some()
+    }
+
+    /// The file, if it configures how clients authenticate rather than only a connection to ZooKeeper.
+    pub(super) fn server_file(&self) -> Option<&Setting> {
+        let (file, sections) = self.file.as_ref()?;
+        sections.keys().any(|name| name.ends_with(SECTION)).then_some(file)
     }
 
     pub(super) fn read_file(&mut self, path: &Path, origin: &str) -> Result<(), String> {
@@ -84,6 +94,10 @@ impl Users {
             users.warning = Some(format!(
                 "listener {listener} rejects all PLAIN clients because its JAAS configuration has no \
                  user_NAME=\"PASSWORD\" option"
+            ));
+        } else if mechanisms.contains(&Mechanism::Plain) && users.plain.is_none() {
+            users.warning = Some(format!(
+                "listener {listener} has no PlainLoginModule, so PLAIN accepts only the SCRAM users in the database"
             ));
         }
         if let Some((file, _)) = self.file.as_ref().filter(|_| !has_modules && self.from_variables.is_empty()) {

@@ -38,18 +38,21 @@ fn default_log_dirs(mounts: &str) -> Vec<PathBuf> {
 /// Creates the log directory that contains `dir`. If it has any contents, it is not changed.
 pub(super) fn prepare_log_dir(dir: &Path) -> io::Result<()> {
     let Some(log_dir) = dir.parent().filter(|_| !SupervisedPostgres::exists(dir)) else { return Ok(()) };
-    fs::create_dir_all(log_dir)?;
+    let missing: Vec<&Path> = log_dir.ancestors().take_while(|dir| !dir.exists() && *dir != Path::new("")).collect();
+    fs::create_dir_all(log_dir).map_err(|error| match error.kind() {
+        io::ErrorKind::AlreadyExists => io::ErrorKind::NotADirectory.into(),
+        _ => error,
+    })?;
     if log_dir.join("meta.properties").exists() {
         warn!(
             dir = %log_dir.display(),
             "the log directory contains Apache Kafka's data, which is left untouched and not imported; see \
              docs/standalone.md#data"
         );
-    } else if fs::read_dir(log_dir).is_ok_and(|mut entries| entries.next().is_none()) {
-        // If we are root, the server runs as another user, who must be able to enter it. Otherwise this is not needed.
-        let mode = fs::metadata(log_dir)?.permissions().mode();
-        if local_postgres::is_root() && mode & 0o001 == 0 {
-            fs::set_permissions(log_dir, Permissions::from_mode(mode | 0o011))?;
+    } else if local_postgres::is_root() && fs::read_dir(log_dir)?.next().is_none() {
+        // The server runs as another user, who must be able to enter these directories.
+        for dir in missing.into_iter().chain([log_dir]) {
+            fs::set_permissions(dir, Permissions::from_mode(fs::metadata(dir)?.permissions().mode() | 0o011))?;
         }
     }
     Ok(())

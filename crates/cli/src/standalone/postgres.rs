@@ -26,6 +26,9 @@ pub(super) async fn start(
     let mut server = block_in_place(|| SupervisedPostgres::spawn(dir, &endpoints, log)).map_err(failure)?;
     let database = &mut options.config.store.postgres;
     database.database_url = Some(server.url());
+    // These are meant for another server.
+    (database.database_password_file, database.database_password_command) = (None, None);
+    database.ignore_libpq_variables = true;
     if server.is_provisional() {
         if !wait_until_ready(&mut server, signals).await? {
             return Ok(None);

@@ -1,6 +1,10 @@
 //! Stores the startup settings that apply to all gateways of a database.
 
-use std::{collections::BTreeMap, convert::Infallible, num::NonZeroU32};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    convert::Infallible,
+    num::NonZeroU32,
+};
 
 use store::{ConfigResource, ScramChange, Store, StoreError};
 use tracing::{info, warn};
@@ -27,7 +31,12 @@ pub(super) async fn store(config: &ServerConfig, store: &Store) -> Result<(), St
         ScramChange { user: user.name.clone(), mechanism: mechanism.name(), credential }
     };
     let changes: Vec<ScramChange> = config.sasl.add_scram.iter().map(change).collect();
-    if changes.is_empty() { Ok(()) } else { store.security.change_scram_credentials(&changes).await }
+    if !changes.is_empty() {
+        store.security.change_scram_credentials(&changes).await?;
+        let users: BTreeSet<&str> = changes.iter().map(|change| change.user.as_str()).collect();
+        info!(target: "audit", ?users, "stored the SCRAM credentials of the startup configuration");
+    }
+    Ok(())
 }
 
 async fn store_topic_defaults(defaults: &BTreeMap<String, String>, store: &Store) -> Result<(), StoreError> {

@@ -64,7 +64,9 @@ impl OauthBearerConfig {
     pub(super) fn check(&self, is_enabled: bool) -> Result<(), Contradiction> {
         let has_keys = self.sasl_oauthbearer_jwks_endpoint_url.is_some();
         Contradiction::unless(!is_enabled || has_keys || self.sasl_oauthbearer_unsecured, || {
-            "OAUTHBEARER requires the issuer's public keys; add --sasl-oauthbearer-jwks-endpoint-url URL".to_owned()
+            "OAUTHBEARER requires the issuer's public keys; add --sasl-oauthbearer-jwks-endpoint-url URL, or \
+             for tests with unsigned tokens, --sasl-oauthbearer-unsecured"
+                .to_owned()
         })?;
         Contradiction::unless(!has_keys || !self.sasl_oauthbearer_unsecured, || {
             "--sasl-oauthbearer-unsecured conflicts with --sasl-oauthbearer-jwks-endpoint-url".to_owned()

@@ -86,6 +86,10 @@ pub struct PostgresConfig {
     #[arg(long, default_value_t = 4, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000))]
     pub time_partition_premake: u32,
 
+    /// Do not complete the connection string from `PG*` variables.
+    #[arg(skip)]
+    pub ignore_libpq_variables: bool,
+
     /// How long a request waits for a connection before it is told to try again.
     #[arg(skip = Duration::from_secs(5))]
     pub acquire_timeout: Duration,

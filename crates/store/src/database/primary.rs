@@ -37,9 +37,9 @@ impl Primary {
         let url = config.postgres.database_url.as_deref().ok_or_else(missing)?;
         let password = Arc::new(Password::new(&config.postgres, url)?);
         let sockets = Arc::default();
-        let servers = Servers::named_by(url, &password, &sockets)?;
+        let servers = Servers::named_by(url, !config.postgres.ignore_libpq_variables, &password, &sockets)?;
         if let Some(direct) = &config.direct_database_url {
-            Servers::named_by(direct, &password, &sockets)
+            Servers::named_by(direct, true, &password, &sockets)
                 .map_err(|error| error.in_context("--direct-database-url"))?;
         }
         let acquire_timeout = config.postgres.acquire_timeout;
@@ -63,7 +63,7 @@ impl Primary {
 
     /// The servers of another URL. They share the password source, and a failover closes their sockets too.
     pub(super) fn servers_named_by(&self, url: &str) -> Result<Servers, StoreError> {
-        Servers::named_by(url, &self.password, &self.sockets)
+        Servers::named_by(url, true, &self.password, &self.sockets)
     }
 
     /// # Errors

@@ -49,8 +49,13 @@ pub(super) struct Servers {
 impl Servers {
     /// # Errors
     /// As [`connection_string::targets`].
-    pub(super) fn named_by(url: &str, password: &Arc<Password>, sockets: &Arc<Sockets>) -> Result<Servers, StoreError> {
-        let targets = connection_string::targets(url)?;
+    pub(super) fn named_by(
+        url: &str,
+        use_variables: bool,
+        password: &Arc<Password>,
+        sockets: &Arc<Sockets>,
+    ) -> Result<Servers, StoreError> {
+        let targets = connection_string::targets(url, use_variables)?;
         // A URL with one of its own may name another user.
         let password = if connection_string::has_password(url) { Arc::default() } else { Arc::clone(password) };
         let servers = targets.into_iter().map(|target| Server::new(target, &password, sockets)).collect();

@@ -6,6 +6,7 @@ use gateway::config::{ListenerConfig, Passwords};
 
 use super::read_secret;
 use crate::kafka_config::{
+    options::Options,
     settings::{Setting, Settings, fold},
     users::Users,
 };
@@ -13,7 +14,9 @@ use crate::kafka_config::{
 const CONFIG_DIRS: [&str; 2] = ["/bitnami/kafka/config", "/opt/bitnami/kafka/config"];
 /// Prefixes of variables that only this image has.
 const MARKERS: [&str; 5] =
-    ["KAFKA_CFG_", "KAFKA_CLIENT_USERS", "KAFKA_TLS_", "KAFKA_CERTIFICATE_PASSWORD", "ALLOW_PLAINTEXT_LISTENER"];
+    ["KAFKA_CFG_", "KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS", "KAFKA_TLS_", "KAFKA_CERTIFICATE_PASSWORD"];
+/// Not a marker, because it is often left behind in the blocks of other images.
+pub(in crate::kafka_config) const ALLOW_PLAINTEXT: &str = "ALLOW_PLAINTEXT_LISTENER";
 
 pub(in crate::kafka_config) fn is_used(variables: &BTreeMap<String, String>) -> bool {
     variables.keys().any(|name| MARKERS.iter().any(|marker| name.starts_with(marker)))
@@ -23,12 +26,13 @@ pub(in crate::kafka_config) fn apply(
     settings: &mut Settings,
     users: &mut Users,
     listeners: &[ListenerConfig],
+    options: &Options,
 ) -> Result<(), String> {
     // These only select the settings of a client configuration that the image generates.
     settings.take_matching(|name| ["client.listener.name", "client.sasl.mechanism"].contains(&name));
     users.from_variables = take_users(settings)?;
     if listeners.iter().any(|listener| listener.protocol.has_sasl()) {
-        apply_sasl_defaults(settings, users)?;
+        apply_sasl_defaults(settings, users, options)?;
     }
     apply_tls(settings, listeners)
 }
@@ -54,13 +58,14 @@ fn take_users(settings: &mut Settings) -> Result<Passwords, String> {
     Ok(users)
 }
 
-fn apply_sasl_defaults(settings: &mut Settings, users: &mut Users) -> Result<(), String> {
+fn apply_sasl_defaults(settings: &mut Settings, users: &mut Users, options: &Options) -> Result<(), String> {
     let name = "sasl.enabled.mechanisms";
     settings.set_default(name, Setting::new("PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", name));
     if let Some(path) = find_file("kafka_jaas.conf").filter(|_| !users.has_file()) {
         users.read_file(Path::new(&path), "kafka_jaas.conf")?;
     }
-    if users.from_variables.is_empty() && !users.has_file() && !settings.names().any(|name| name.contains("jaas")) {
+    let has_jaas = users.has_file() || settings.names().any(|name| name.contains("jaas"));
+    if users.from_variables.is_empty() && !has_jaas && !options.defines_users() {
         return Err("a SASL listener has no users, and the default password of Bitnami's image is not supported; \
                     set KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS"
             .to_owned());
@@ -83,7 +88,8 @@ fn apply_tls(settings: &mut Settings, listeners: &[ListenerConfig]) -> Result<()
         return Ok(());
     }
     // Unlike Kafka, the image requires client certificates by default.
-    let client_auth = client_auth.unwrap_or_else(|| Setting::new("required", "KAFKA_TLS_CLIENT_AUTH"));
+    let client_auth =
+        client_auth.unwrap_or_else(|| Setting::new("required", "KAFKA_TLS_CLIENT_AUTH, required by default"));
     settings.set_default("ssl.client.auth", client_auth);
     let find = |names: &[&str]| {
         let paths: Option<Vec<String>> = names.iter().map(|name| find_file(&format!("certs/{name}"))).collect();

@@ -54,9 +54,10 @@ async fn topic_defaults_follow_the_file_and_the_first_cluster_id_is_kept() {
 async fn several_brokers_need_a_shared_database() {
     let database = TestDatabase::empty().await;
     let mut brokers = [Broker::new(), Broker::new()];
-    for (broker, id) in brokers.iter_mut().zip(["1", "2"]) {
-        broker.set("KAFKA_NODE_ID", id);
-        broker.set("KAFKA_CONTROLLER_QUORUM_VOTERS", "1@localhost:1,2@localhost:2");
+    for broker in &mut brokers {
+        // Without KAFKA_BROKER_ID, as with `docker compose up --scale`.
+        broker.set("KAFKA_ZOOKEEPER_CONNECT", "localhost:1");
+        broker.set("KAFKA_DEFAULT_REPLICATION_FACTOR", "2");
         broker.spawn(&["standalone"]);
         assert_eq!(broker.exit_code(), Some(2));
         assert!(broker.output().contains("PGQUEUE_GATEWAY_DATABASE_URL: postgres://"), "{}", broker.output());

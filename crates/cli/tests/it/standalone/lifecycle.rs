@@ -8,6 +8,9 @@ use crate::process::free_port;
 #[test]
 fn records_survive_a_shutdown_and_every_kind_of_kill() {
     let mut broker = Broker::new();
+    // The built-in server's connections ignore variables that are meant for another server.
+    broker.set("PGSERVICE", "other");
+    broker.set("PGOPTIONS", "-c default_transaction_read_only=on");
     broker.start();
     assert_eq!(succeeded(psql(&broker.url(), "SHOW fsync")), "on\n");
     broker.produce("1");

@@ -16,12 +16,12 @@ pub(super) use target::{Address, SocketOptions, Target};
 
 use crate::error::StoreError;
 
-/// Returns one target for each host, in order; at least one.
+/// Returns one target for each host, in order; at least one. With `use_variables`, `PG*` variables supply defaults.
 ///
 /// # Errors
 /// [`StoreError::InvalidConfig`]. The message never quotes the string, which may contain a password.
-pub(super) fn targets(text: &str) -> Result<Vec<Target>, StoreError> {
-    parameters::Parameters::resolve(text, &|name| std::env::var(name).ok())
+pub(super) fn targets(text: &str, use_variables: bool) -> Result<Vec<Target>, StoreError> {
+    parameters::Parameters::resolve(text, &|name| std::env::var(name).ok().filter(|_| use_variables))
         .and_then(|parameters| Target::all(&parameters))
         .map_err(|reason| StoreError::InvalidConfig(format!("database URL: {reason}")))
 }

@@ -66,7 +66,7 @@ mod tests {
             ("host=a", [10, 5, 15]),
             ("host=a keepalives_idle=7 keepalives_interval=2 tcp_user_timeout=9000", [7, 2, 9]),
         ] {
-            let stream = tcp(listener.local_addr().unwrap(), &targets(text).unwrap()[0].socket).await.unwrap();
+            let stream = tcp(listener.local_addr().unwrap(), &targets(text, true).unwrap()[0].socket).await.unwrap();
             let socket = SockRef::from(&stream);
             assert!(stream.nodelay().unwrap() && socket.keepalive().unwrap());
             assert_eq!(socket.tcp_keepalive_time().unwrap().as_secs(), expected[0]);

@@ -5,7 +5,7 @@ use super::*;
 use crate::database::connection_string::targets;
 
 fn server(url: &str) -> Server {
-    Server::new(targets(url).unwrap().remove(0), &Arc::default(), &Arc::default())
+    Server::new(targets(url, true).unwrap().remove(0), &Arc::default(), &Arc::default())
 }
 
 #[tokio::test]
