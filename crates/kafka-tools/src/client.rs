@@ -1,11 +1,13 @@
 //! A blocking Kafka client on the kafka-protocol crate: connections to brokers, and retries with a deadline.
 //!
 //! The rdkafka crate does not expose ApiVersions, SCRAM credentials, ACLs, quotas or offset deletion to safe Rust.
+//! Records are produced and consumed through [`librdkafka`].
 
 mod address;
 pub(crate) mod configs;
 mod connection;
 pub(crate) mod groups;
+pub(crate) mod librdkafka;
 pub(crate) mod metadata;
 pub(crate) mod offsets;
 mod properties;
@@ -15,6 +17,7 @@ mod tls;
 
 use std::{
     collections::{HashMap, HashSet, hash_map::Entry},
+    net::ToSocketAddrs,
     time::{Duration, Instant},
 };
 
@@ -81,24 +84,8 @@ impl Client {
 
     /// Sends one request to one broker, without retries.
     pub(crate) fn call<R: Request>(&mut self, broker: &Address, request: &R) -> Result<R::Response> {
-        self.call_delayed(broker, request, Duration::ZERO)
-    }
-
-    /// Sends a request whose response the broker may hold back for `delay`.
-    pub(crate) fn call_delayed<R: Request>(
-        &mut self,
-        broker: &Address,
-        request: &R,
-        delay: Duration,
-    ) -> Result<R::Response> {
-        let wait = self.wait(delay);
+        let wait = self.wait();
         self.with_connection(broker, |connection| connection.call(request, wait))
-    }
-
-    /// Sends a request that has no response: Produce with `acks=0`.
-    pub(crate) fn send<R: Request>(&mut self, broker: &Address, request: &R) -> Result<()> {
-        let wait = self.wait(Duration::ZERO);
-        self.with_connection(broker, |connection| connection.send(request, wait).map(drop))
     }
 
     /// Sends a request that every broker serves, preferably over an open connection.
@@ -161,18 +148,36 @@ impl Client {
         }
     }
 
+    /// For errors of librdkafka, which retries by itself. Returns the error if it is final.
+    pub(crate) fn warn_if_retriable(&mut self, error: Error) -> Result<()> {
+        if !error.is_retriable() {
+            return Err(error);
+        }
+        self.warn(format!("{error}; retrying"));
+        Ok(())
+    }
+
+    /// Whether the open connections use IPv4, and no advertised broker has only IPv6 addresses.
+    fn is_reachable_over_ipv4(&self) -> bool {
+        let lacks_ipv4 = |broker: &Address| {
+            (broker.host.as_str(), broker.port).to_socket_addrs().is_ok_and(|mut ips| ips.all(|ip| ip.is_ipv6()))
+        };
+        let is_connected = !self.connections.is_empty() && self.connections.values().all(|open| open.is_ipv4);
+        is_connected && !self.brokers.iter().any(lacks_ipv4)
+    }
+
     fn limited(&self, duration: Duration) -> Instant {
         let end = Instant::now() + duration;
         self.deadline.map_or(end, |deadline| deadline.min(end))
     }
 
-    fn wait(&self, delay: Duration) -> Wait {
-        Wait { deadline: self.limited(self.request_timeout + delay), interruptible: self.interruptible }
+    fn wait(&self) -> Wait {
+        Wait { deadline: self.limited(self.request_timeout), interruptible: self.interruptible }
     }
 
     /// A connection is closed after any failure, because a response may still be on its way.
     fn with_connection<T>(&mut self, broker: &Address, action: impl FnOnce(&mut Connection) -> Result<T>) -> Result<T> {
-        let wait = self.wait(Duration::ZERO);
+        let wait = self.wait();
         self.connections.retain(|_, connection| !connection.is_expired());
         let connection = match self.connections.entry(broker.clone()) {
             Entry::Occupied(entry) => entry.into_mut(),

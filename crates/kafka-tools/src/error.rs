@@ -5,7 +5,7 @@ use wire::ErrorCode;
 
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
-#[derive(Debug, Clone, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Error {
     /// The options do not form a valid command.
     #[error("{0}")]

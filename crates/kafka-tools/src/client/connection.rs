@@ -21,7 +21,7 @@ use crate::{
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Responses other than Fetch responses are far smaller. Text from a server of another protocol exceeds it.
+/// Kafka's responses are far smaller. Text from a server of another protocol exceeds it.
 const MAX_RESPONSE_BYTES: usize = 256 << 20;
 
 /// How long to wait for the broker.
@@ -46,6 +46,7 @@ pub(super) struct Connection {
     pub(super) api_versions: Vec<ApiVersion>,
     /// When to reconnect because the SASL session is about to end (KIP-368).
     pub(super) expires: Option<Instant>,
+    pub(super) is_ipv4: bool,
     stream: Box<dyn Stream>,
     client_id: StrBytes,
     correlation_id: i32,
@@ -66,6 +67,7 @@ impl Connection {
             address: address.clone(),
             api_versions: Vec::new(),
             expires: None,
+            is_ipv4: options.peer_addr().map_err(failed)?.is_ipv4(),
             stream,
             client_id,
             correlation_id: 0,
@@ -94,7 +96,7 @@ impl Connection {
     }
 
     /// Returns the version used.
-    pub(super) fn send<R: Request>(&mut self, request: &R, wait: Wait) -> Result<i16> {
+    fn send<R: Request>(&mut self, request: &R, wait: Wait) -> Result<i16> {
         let version = self.version(R::KEY, R::VERSIONS.max)?;
         self.correlation_id = self.correlation_id.wrapping_add(1);
         let header = RequestHeader::default()
@@ -123,8 +125,8 @@ impl Connection {
             Ok(ApiKey::DeleteTopics) => 5,
             Ok(ApiKey::OffsetFetch) => 7,
             Ok(ApiKey::OffsetCommit) => 8,
-            Ok(ApiKey::Produce | ApiKey::ListOffsets) => 9,
-            Ok(ApiKey::Fetch | ApiKey::Metadata) => 12,
+            Ok(ApiKey::ListOffsets) => 9,
+            Ok(ApiKey::Metadata) => 12,
             _ => newest,
         };
         let offered = self.api_versions.iter().find(|api| api.api_key == key && api.min_version <= newest);

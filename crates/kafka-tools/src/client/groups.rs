@@ -58,14 +58,8 @@ impl Client {
         })
     }
 
-    /// With `stable`, waits for transactions that have pending offsets (KIP-447).
-    pub(crate) fn committed_offsets(
-        &mut self,
-        group: &str,
-        stable: bool,
-    ) -> Result<BTreeMap<TopicPartition, Committed>> {
-        let request =
-            OffsetFetchRequest::default().with_group_id(text(group)).with_topics(None).with_require_stable(stable);
+    pub(crate) fn committed_offsets(&mut self, group: &str) -> Result<BTreeMap<TopicPartition, Committed>> {
+        let request = OffsetFetchRequest::default().with_group_id(text(group)).with_topics(None);
         self.retry(|client| {
             let response = client.call_coordinator(group, &request)?;
             check(response.error_code)?;
@@ -85,8 +79,8 @@ impl Client {
         })
     }
 
-    /// `request` identifies the group and, unless the group is empty, the member.
-    pub(crate) fn commit_offsets(&mut self, request: OffsetCommitRequest, offsets: &Offsets) -> Result<()> {
+    /// The group must have no members.
+    pub(crate) fn commit_offsets(&mut self, group: &str, offsets: &Offsets) -> Result<()> {
         if offsets.is_empty() {
             return Ok(());
         }
@@ -97,25 +91,22 @@ impl Client {
         let topics = by_topic(entries)
             .into_iter()
             .map(|(name, entries)| OffsetCommitRequestTopic::default().with_name(text(name)).with_partitions(entries));
-        let request = request.with_topics(topics.collect());
+        let request = OffsetCommitRequest::default().with_group_id(text(group)).with_topics(topics.collect());
         self.retry(|client| {
-            let response = client.call_coordinator(&request.group_id, &request)?;
+            let response = client.call_coordinator(group, &request)?;
             response.topics.iter().flat_map(|topic| &topic.partitions).try_for_each(|entry| check(entry.error_code))
         })
     }
 }
 
-/// Decodes a subscription or an assignment. Later versions only append fields, so version 0 reads all of them.
-pub(crate) fn decode_embedded<T: Decodable + Default>(mut bytes: Bytes) -> Result<T> {
+/// The sorted partitions of a member's assignment. Later versions only append fields, so version 0 reads all of them.
+pub(crate) fn decode_assignment(mut bytes: Bytes) -> Result<Vec<TopicPartition>> {
     if bytes.try_get_i16().is_err() {
-        return Ok(T::default());
+        return Ok(Vec::new());
     }
-    T::decode(&mut bytes, 0).map_err(|error| Error::Invalid(format!("malformed group member metadata: {error}")))
-}
-
-/// The sorted partitions of a member's assignment.
-pub(crate) fn decode_assignment(bytes: Bytes) -> Result<Vec<TopicPartition>> {
-    let topics = decode_embedded::<ConsumerProtocolAssignment>(bytes)?.assigned_partitions;
+    let topics = ConsumerProtocolAssignment::decode(&mut bytes, 0)
+        .map_err(|error| Error::Invalid(format!("malformed group member metadata: {error}")))?
+        .assigned_partitions;
     let mut partitions: Vec<_> =
         topics.iter().flat_map(|t| t.partitions.iter().map(|index| TopicPartition::new(&t.topic, *index))).collect();
     partitions.sort();

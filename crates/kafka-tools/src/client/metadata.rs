@@ -1,6 +1,6 @@
 //! Brokers, topics and partition leaders.
 
-use std::{collections::BTreeMap, fmt};
+use std::{collections::BTreeMap, fmt, time::Duration};
 
 use base64::{Engine, prelude::BASE64_URL_SAFE_NO_PAD};
 use kafka_protocol::messages::{
@@ -93,6 +93,18 @@ impl Client {
     /// Retries until the broker responds.
     pub(crate) fn metadata(&mut self, topics: Topics<'_>) -> Result<Metadata> {
         self.retry(|client| client.try_metadata(topics))
+    }
+
+    /// Returns the topic's partition count. A missing topic is retried, because it may be about to be created.
+    pub(crate) fn wait_for_topic(&mut self, topic: &str, auto_create: bool, limit: Duration) -> Result<usize> {
+        let names = [topic];
+        let topics = if auto_create { Topics::AutoCreated(&names) } else { Topics::Named(&names) };
+        self.retry_for(limit, |client| match client.try_metadata(topics)?.topic(topic) {
+            Err(error) if error.code() == Some(wire::ErrorCode::UnknownTopicOrPartition) => {
+                Err(Error::Unavailable(error.to_string()))
+            }
+            found => found.map(|topic| topic.partitions.len()),
+        })
     }
 
     pub(crate) fn try_metadata(&mut self, topics: Topics<'_>) -> Result<Metadata> {

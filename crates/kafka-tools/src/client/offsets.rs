@@ -22,7 +22,7 @@ pub(crate) type Offsets = BTreeMap<TopicPartition, i64>;
 impl Client {
     /// Fails if any partition fails. A partition without a record at or after `timestamp` has offset -1.
     pub(crate) fn list_offsets(&mut self, partitions: &[TopicPartition], timestamp: i64) -> Result<Offsets> {
-        let results = self.list_each_offset(partitions, timestamp, false)?;
+        let results = self.list_each_offset(partitions, timestamp)?;
         results.into_iter().map(|(partition, offset)| Ok((partition, offset?))).collect()
     }
 
@@ -31,7 +31,6 @@ impl Client {
         &mut self,
         partitions: &[TopicPartition],
         timestamp: i64,
-        read_committed: bool,
     ) -> Result<BTreeMap<TopicPartition, Result<i64>>> {
         if partitions.is_empty() {
             return Ok(BTreeMap::new());
@@ -48,7 +47,7 @@ impl Client {
                 }
             }
             for (leader, partitions) in by_leader {
-                let request = request(partitions, timestamp).with_isolation_level(read_committed.into());
+                let request = request(partitions, timestamp);
                 for topic in client.call(leader, &request)?.topics {
                     for entry in topic.partitions {
                         let partition = TopicPartition::new(&topic.name, entry.partition_index);

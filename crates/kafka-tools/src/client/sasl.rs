@@ -20,11 +20,11 @@ use crate::{
 };
 
 pub(super) struct Sasl {
-    mechanism: &'static str,
-    username: String,
-    password: String,
+    pub(super) mechanism: &'static str,
+    pub(super) username: String,
+    pub(super) password: String,
     /// The username and password are the ID and HMAC of a delegation token (KIP-48).
-    is_token: bool,
+    pub(super) is_token: bool,
 }
 
 impl Sasl {

@@ -5,7 +5,7 @@ use std::{fs, io, net::TcpStream};
 use java_config::keystore;
 use openssl::{
     error::ErrorStack,
-    pkey::PKey,
+    pkey::{PKey, Private},
     ssl::{self, HandshakeError, SslConnector, SslConnectorBuilder, SslMethod, SslStream, SslVersion},
     x509::{X509, X509VerifyResult, store::X509StoreBuilder, verify::X509VerifyFlags},
 };
@@ -15,7 +15,17 @@ use crate::error::{Error, Result};
 
 pub(super) struct Tls {
     connector: SslConnector,
-    verify_hostname: bool,
+    pub(super) verify_hostname: bool,
+    pub(super) allows_tls12: bool,
+    /// Without a trust store, the system's certificate authorities apply.
+    pub(super) trusted: Option<Vec<X509>>,
+    pub(super) identity: Option<Identity>,
+}
+
+pub(super) struct Identity {
+    pub(super) key: PKey<Private>,
+    /// Starts with the certificate of the key.
+    pub(super) chain: Vec<X509>,
 }
 
 impl From<ErrorStack> for Error {
@@ -28,13 +38,18 @@ impl Tls {
     pub(super) fn new(properties: &Properties) -> Result<Tls> {
         const ALGORITHM: &str = "ssl.endpoint.identification.algorithm";
         let mut builder = SslConnector::builder(SslMethod::tls_client())?;
-        set_protocols(&mut builder, properties)?;
+        let allows_tls12 = set_protocols(&mut builder, properties)?;
         set_cipher_suites(&mut builder, properties)?;
-        set_trust_store(&mut builder, properties)?;
-        set_key_store(&mut builder, properties)?;
+        let (trusted, identity) = (read_trust_store(properties)?, read_key_store(properties)?);
+        if let Some(certificates) = &trusted {
+            set_trusted(&mut builder, certificates)?;
+        }
+        if let Some(identity) = &identity {
+            set_identity(&mut builder, identity)?;
+        }
         properties.choice(ALGORITHM, &["https"])?;
         let verify_hostname = properties.raw(ALGORITHM).is_none_or(|value| !value.trim().is_empty());
-        Ok(Tls { connector: builder.build(), verify_hostname })
+        Ok(Tls { connector: builder.build(), verify_hostname, allows_tls12, trusted, identity })
     }
 
     pub(super) fn handshake(&self, address: &Address, socket: TcpStream) -> Result<SslStream<TcpStream>> {
@@ -67,7 +82,8 @@ fn is_protocol_error(error: &ssl::Error) -> bool {
     error.ssl_error().is_some_and(|stack| !stack.errors().iter().all(is_eof))
 }
 
-fn set_protocols(builder: &mut SslConnectorBuilder, properties: &Properties) -> Result<()> {
+/// Returns whether TLS 1.2 is enabled.
+fn set_protocols(builder: &mut SslConnectorBuilder, properties: &Properties) -> Result<bool> {
     let enabled = properties.get("ssl.enabled.protocols").unwrap_or("TLSv1.2,TLSv1.3");
     let allows = |name| enabled.split(',').any(|protocol| protocol.trim() == name);
     let highest = properties.choice("ssl.protocol", &["TLSv1.3", "TLSv1.2", "TLS", "SSL"])?;
@@ -76,7 +92,8 @@ fn set_protocols(builder: &mut SslConnectorBuilder, properties: &Properties) -> 
         return Err(properties.unsupported("ssl.enabled.protocols", "enable TLSv1.2 or TLSv1.3"));
     }
     builder.set_min_proto_version(Some(if old { SslVersion::TLS1_2 } else { SslVersion::TLS1_3 }))?;
-    Ok(builder.set_max_proto_version(Some(if new { SslVersion::TLS1_3 } else { SslVersion::TLS1_2 }))?)
+    builder.set_max_proto_version(Some(if new { SslVersion::TLS1_3 } else { SslVersion::TLS1_2 }))?;
+    Ok(old)
 }
 
 /// A protocol version without a listed cipher suite is disabled.
@@ -102,17 +119,10 @@ fn set_cipher_suites(builder: &mut SslConnectorBuilder, properties: &Properties)
     Ok(builder.set_ciphersuites(&new.join(":"))?)
 }
 
-/// Without a trust store, the system's certificate authorities apply.
-fn set_trust_store(builder: &mut SslConnectorBuilder, properties: &Properties) -> Result<()> {
-    let Some((source, bytes)) = read_store(properties, "ssl.truststore.location", &["ssl.truststore.certificates"])?
-    else {
-        return Ok(());
-    };
-    let certificates = keystore::certificates(&bytes, properties.get("ssl.truststore.password"))
-        .map_err(|error| Error::Invalid(format!("cannot load the trust store from {source}: {error}")))?;
+fn set_trusted(builder: &mut SslConnectorBuilder, certificates: &[X509]) -> Result<()> {
     let mut store = X509StoreBuilder::new()?;
     for certificate in certificates {
-        store.add_cert(X509::from_der(&certificate)?)?;
+        store.add_cert(certificate.clone())?;
     }
     // Java trusts every certificate in the store, not only root certificates.
     store.set_flags(X509VerifyFlags::PARTIAL_CHAIN)?;
@@ -120,18 +130,37 @@ fn set_trust_store(builder: &mut SslConnectorBuilder, properties: &Properties) -
     Ok(())
 }
 
-fn set_key_store(builder: &mut SslConnectorBuilder, properties: &Properties) -> Result<()> {
+fn set_identity(builder: &mut SslConnectorBuilder, identity: &Identity) -> Result<()> {
+    for (position, certificate) in identity.chain.iter().cloned().enumerate() {
+        if position == 0 { builder.set_certificate(&certificate) } else { builder.add_extra_chain_cert(certificate) }?;
+    }
+    Ok(builder.set_private_key(&identity.key)?)
+}
+
+fn read_trust_store(properties: &Properties) -> Result<Option<Vec<X509>>> {
+    let Some((source, bytes)) = read_store(properties, "ssl.truststore.location", &["ssl.truststore.certificates"])?
+    else {
+        return Ok(None);
+    };
+    let certificates = keystore::certificates(&bytes, properties.get("ssl.truststore.password"))
+        .map_err(|error| Error::Invalid(format!("cannot load the trust store from {source}: {error}")))?;
+    parse_certificates(&certificates).map(Some)
+}
+
+fn read_key_store(properties: &Properties) -> Result<Option<Identity>> {
     let inline = ["ssl.keystore.key", "ssl.keystore.certificate.chain"];
-    let Some((source, bytes)) = read_store(properties, "ssl.keystore.location", &inline)? else { return Ok(()) };
+    let Some((source, bytes)) = read_store(properties, "ssl.keystore.location", &inline)? else { return Ok(None) };
     let identity =
         keystore::identity(&bytes, properties.get("ssl.keystore.password"), properties.get("ssl.key.password"))
             .map_err(|error| Error::Invalid(format!("cannot load the key store from {source}: {error}")))?;
-    for (position, certificate) in identity.chain.iter().enumerate() {
-        let certificate = X509::from_der(certificate)?;
-        if position == 0 { builder.set_certificate(&certificate) } else { builder.add_extra_chain_cert(certificate) }?;
-    }
-    let key = PKey::private_key_from_pkcs8(&identity.key)?;
-    Ok(builder.set_private_key(&key)?)
+    Ok(Some(Identity {
+        key: PKey::private_key_from_pkcs8(&identity.key)?,
+        chain: parse_certificates(&identity.chain)?,
+    }))
+}
+
+fn parse_certificates(certificates: &[Vec<u8>]) -> Result<Vec<X509>> {
+    certificates.iter().map(|der| Ok(X509::from_der(der)?)).collect()
 }
 
 /// The origin and content of a store, from the file named by `location` or from PEM text in the `inline` properties.

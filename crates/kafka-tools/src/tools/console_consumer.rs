@@ -1,11 +1,10 @@
 //! `kafka-console-consumer`.
 
-mod assignor;
-mod batches;
+mod config;
 mod consumer;
-mod fetcher;
+mod context;
 mod formatter;
-mod membership;
+mod positions;
 
 use std::{
     collections::BTreeSet,
@@ -14,6 +13,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use rdkafka::{Offset, message::BorrowedMessage};
+
 use self::{
     consumer::{Consumer, Subscription},
     formatter::Formatter,
@@ -21,11 +22,7 @@ use self::{
 use super::shared::{BOOTSTRAP_SERVER, CONFIG_HELP, Tool, ZOOKEEPER, client_properties, whole_match};
 use crate::{
     args::{Args, Flag, Kind},
-    client::{
-        Properties,
-        metadata::TopicPartition,
-        offsets::{EARLIEST, LATEST},
-    },
+    client::{Properties, metadata::TopicPartition},
     error::{Error, Result},
     interrupt,
     output::join,
@@ -49,8 +46,8 @@ const FLAGS: &[Flag] = &[
     Flag(
         "formatter-property|property",
         Kind::List,
-        "An output property as key=value: print.timestamp, print.partition, print.offset, print.epoch,\n      \
-         print.headers, print.key, print.value, key.separator, line.separator, headers.separator,\n      \
+        "An output property as key=value: print.timestamp, print.partition, print.offset, print.headers,\n      \
+         print.key, print.value, key.separator, line.separator, headers.separator,\n      \
          null.literal, key.deserializer, value.deserializer or headers.deserializer.",
     ),
     Flag("formatter-config", Kind::Value, "File with output properties."),
@@ -91,9 +88,9 @@ fn subscription(args: &Args) -> Result<Subscription> {
     let Some(partition) = args.number("partition")? else { return Ok(Subscription::Topic(name.to_owned())) };
     let default = if args.has("from-beginning") { "earliest" } else { "latest" };
     let offset = match args.value("offset").unwrap_or(default).to_lowercase().as_str() {
-        "earliest" => EARLIEST,
-        "latest" => LATEST,
-        number => number.parse().ok().filter(|offset| *offset >= 0).ok_or_else(|| {
+        "earliest" => Offset::Beginning,
+        "latest" => Offset::End,
+        number => number.parse().ok().filter(|offset| *offset >= 0).map(Offset::Offset).ok_or_else(|| {
             Error::Usage(format!("invalid --offset '{number}': expected earliest, latest or a non-negative number"))
         })?,
     };
@@ -129,6 +126,12 @@ fn consumer_properties(args: &Args) -> Result<Properties> {
     Ok(properties)
 }
 
+/// Why a record was not printed.
+enum PrintError {
+    Format(Error),
+    OutputClosed,
+}
+
 struct Printer {
     formatter: Formatter,
     skip_errors: bool,
@@ -140,36 +143,34 @@ struct Printer {
 impl Printer {
     /// As in Kafka, only a record that cannot be formatted is a failure. A timeout or a broker error exits with code 0.
     fn print_all(&mut self, consumer: &mut Consumer) -> Result<()> {
-        let mut output = io::stdout().lock();
         while self.count < self.limit {
             let deadline = self.timeout.and_then(|timeout| Instant::now().checked_add(timeout));
-            let records = match consumer.poll(deadline, usize::try_from(self.limit - self.count).unwrap_or(usize::MAX))
-            {
-                Ok(records) => records,
-                Err(Error::Interrupted) => break,
+            match consumer.poll(deadline, |record| self.print(record)) {
+                Ok(Ok(())) => continue,
+                Ok(Err(PrintError::Format(error))) => return Err(error),
+                Ok(Err(PrintError::OutputClosed)) => errln!("Unable to write to standard out, closing consumer."),
+                Err(Error::Interrupted) => {}
                 Err(error) => {
                     errln!("ERROR Error processing message, terminating consumer process: {}", error.with_class());
-                    break;
                 }
-            };
-            let mut text = Vec::new();
-            let formatted = records.iter().try_for_each(|record| {
-                self.count += 1;
-                consumer.mark_consumed(record);
-                match self.formatter.format(record) {
-                    Ok(line) => text.extend(line),
-                    Err(error) if self.skip_errors => errln!("ERROR Skipping a record: {error}"),
-                    Err(error) => return Err(error),
-                }
-                Ok(())
-            });
-            if output.write_all(&text).and_then(|()| output.flush()).is_err() {
-                consumer.rewind(&records);
-                errln!("Unable to write to standard out, closing consumer.");
-                break;
             }
-            formatted?;
+            break;
         }
         Ok(())
+    }
+
+    fn print(&mut self, record: &BorrowedMessage<'_>) -> std::result::Result<(), PrintError> {
+        self.count += 1;
+        match self.formatter.format(record) {
+            Ok(line) => {
+                let mut output = io::stdout().lock();
+                output.write_all(&line).and_then(|()| output.flush()).map_err(|_| PrintError::OutputClosed)
+            }
+            Err(error) if self.skip_errors => {
+                errln!("ERROR Skipping a record: {error}");
+                Ok(())
+            }
+            Err(error) => Err(PrintError::Format(error)),
+        }
     }
 }

@@ -1,8 +1,10 @@
 //! `kafka-console-producer`.
 
+mod config;
 mod line_format;
 mod partitioner;
 mod producer;
+mod session;
 
 use std::{
     io::{self, BufRead, IsTerminal, Write},

@@ -54,7 +54,7 @@ fn run(args: &Args) -> Result<ExitCode> {
     if partitions.is_empty() {
         return Err(Error::Invalid("Could not match any topic-partitions with the specified filters".to_owned()));
     }
-    for (TopicPartition { topic, partition }, offset) in client.list_each_offset(&partitions, timestamp, false)? {
+    for (TopicPartition { topic, partition }, offset) in client.list_each_offset(&partitions, timestamp)? {
         match offset {
             Ok(-1) => {}
             Ok(offset) => outln!("{topic}:{partition}:{offset}"),

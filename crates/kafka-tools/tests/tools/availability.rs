@@ -73,6 +73,22 @@ async fn the_producer_and_consumer_continue_after_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_signal_ends_the_producer_and_consumer_during_an_outage() {
+    let (_reservation, address) = reserve_port();
+    let gateway = start_at(TestDatabase::new().await, address).await;
+    let tools = Tools(address.to_string());
+    let mut producer = tools.start("kafka-console-producer --topic t");
+    let mut consumer = tools.start("kafka-console-consumer --topic t --group g --from-beginning");
+    producer.write("before\n").await;
+    assert_eq!(consumer.line().await, "before");
+    let _stopped = gateway.stop().await;
+    producer.write("during\n").await;
+    assert!(producer.error_line().await.ends_with("retrying"));
+    producer.signal("INT").await.assert(130, "(1 not sent)");
+    consumer.signal("INT").await.assert(130, "Processed a total of 1 messages");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn records_reach_the_leaders_of_two_gateways() {
     let (first, tools) = start_gateway().await;
     let ready = format!("cub kafka-ready -b {} 2", tools.0);

@@ -145,4 +145,38 @@ async fn read_committed_omits_aborted_transactions() {
         "first\nlast\n"
     );
     assert_eq!(tools.ok(&format!("{consume} --max-messages 3")).await, "first\naborted\nlast\n");
+
+    let _member = tools.start(&format!("{consume} --group g --command-property auto.commit.interval.ms=50"));
+    let has_no_lag = |table: &str| rows(table).first().is_some_and(|row| row.get(5) == Some(&"0"));
+    tools.until("kafka-consumer-groups --describe --group g", has_no_lag).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_group_commits_its_start_position_and_only_printed_records() {
+    let (_gateway, tools) = start_gateway().await;
+    tools.ok("kafka-topics --create --topic t --partitions 1").await;
+    tools.produce("--topic t", "old\n").await.success();
+    let consume = "kafka-console-consumer --topic t --group g";
+    let idle = tools.start(&format!("{consume} --command-property auto.commit.interval.ms=50"));
+    let is_at_end = |table: &str| rows(table).first().is_some_and(|row| row.get(3) == Some(&"1"));
+    tools.until("kafka-consumer-groups --describe --group g", is_at_end).await;
+    assert_eq!(idle.signal("INT").await.stdout, "");
+
+    tools.produce("--topic t", &numbers(0..100)).await.success();
+    assert_eq!(tools.ok(&format!("{consume} --max-messages 3")).await, numbers(0..3));
+    let long = "--value-deserializer org.apache.kafka.common.serialization.LongDeserializer";
+    tools.run(&format!("{consume} {long}")).await.assert(1, "offset 4 of t-0 has a field of the wrong size");
+    assert_eq!(tools.ok(&format!("{consume} --max-messages 2")).await, numbers(3..5));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pattern_finds_a_new_topic_without_repeating_records() {
+    let (_gateway, tools) = start_gateway().await;
+    let quick = "--command-property metadata.max.age.ms=100";
+    let mut consumer = tools.start(&format!(r"kafka-console-consumer --include t\d --from-beginning {quick}"));
+    for topic in ["t1", "t2", "t3"] {
+        tools.produce(&format!("--topic {topic}"), &format!("{topic}\n")).await.success();
+        assert_eq!(consumer.line().await, topic);
+    }
+    assert_eq!(consumer.signal("INT").await.stdout, "");
 }

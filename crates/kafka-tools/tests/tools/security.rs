@@ -113,6 +113,8 @@ async fn acls_added_by_the_tools_admit_a_producer_and_a_consumer() {
     alice.run(&consume).await.assert(0, "GroupAuthorizationException");
     secured.admin.ok("kafka-acls --add --allow-principal User:alice --consumer --topic t --group g").await;
     assert_eq!(alice.ok(&consume).await, "allowed\n");
+    let without_group = format!("kafka-console-consumer {options} --partition 0 --offset 0 --max-messages 1");
+    assert_eq!(alice.ok(&without_group).await, "allowed\n");
 
     secured.admin.run(&format!("kafka-acls --remove {producer}")).await.assert(1, "use --force");
     secured.admin.ok(&format!("kafka-acls --remove {producer} --force")).await;
@@ -166,4 +168,48 @@ async fn tls_verifies_the_broker_and_presents_the_client_certificate() {
     ] {
         secured.list(host, TLS, &properties).await.assert(1, expected);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_console_tools_use_the_key_store_and_report_rejections() {
+    let secured = Secured::start().await;
+    let authority = secured.files.write("ca", secured.authority.certificate_pem());
+    let store = secured.files.write("p12", Identity::new("client", Some(&secured.authority)).pkcs12("hunter2"));
+    // The certificate does not name the advertised address.
+    let trust =
+        format!("security.protocol=SSL\nssl.truststore.location={authority}\nssl.endpoint.identification.algorithm=\n");
+    let valid = format!("{trust}ssl.keystore.location={store}\nssl.keystore.password=hunter2\n");
+    let consume = "kafka-console-consumer --from-beginning --max-messages 1";
+    let (tools, options) = (secured.tools("localhost", TLS), format!("--topic t {}", secured.config(&valid)));
+    assert_eq!(tools.produce(&options, "a\n").await.stderr, "");
+    assert_eq!(tools.ok(&format!("{consume} {options}")).await, "a\n");
+
+    for (listener, properties, expected) in
+        [(TLS, trust, "SslAuthenticationException"), (SASL, sasl("PLAIN", "u", "p"), "SaslAuthenticationException")]
+    {
+        let tools = secured.tools("localhost", listener);
+        let options = format!("--topic t {}", secured.config(&properties));
+        tools.produce(&format!("{options} --sync"), "b\n").await.assert(1, expected);
+        tools.run(&format!("{consume} {options}")).await.assert(0, expected);
+    }
+}
+
+/// The bootstrap address is in the certificate and the advertised address is not, so only librdkafka fails.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_console_tools_verify_the_advertised_host_name() {
+    let (authority, files) = (Identity::new("authority", None), Files::new());
+    let key_store = files.write("server.pem", Identity::new("localhost", Some(&authority)).pem());
+    let gateway = TestGateway::start_with(|config| {
+        config.server.listen = "SSL://127.0.0.1:0".parse().unwrap();
+        config.server.tls.ssl_keystore_location = vec![key_store.into()];
+    })
+    .await;
+    let tools = Tools(format!("localhost:{}", gateway.addresses()[0].port()));
+    let trust =
+        format!("security.protocol=SSL\nssl.truststore.location={}", files.write("ca", authority.certificate_pem()));
+    let options = format!("--topic t --command-config {}", files.write("client", trust));
+    tools.produce(&format!("{options} --sync"), "a\n").await.assert(1, "SslAuthenticationException");
+    tools.run(&format!("kafka-console-consumer {options}")).await.assert(0, "SslAuthenticationException");
+    let unverified = format!("{options} --command-property ssl.endpoint.identification.algorithm=");
+    tools.produce(&unverified, "a\n").await.success();
 }

@@ -1,203 +1,203 @@
-//! The poll loop: refreshes metadata, maintains the group membership, commits offsets and fetches.
+//! The life cycle of librdkafka's consumer: subscribing, polling and closing.
 
 use std::{
-    collections::BTreeMap,
+    sync::{
+        Mutex,
+        mpsc::{self, Receiver, RecvTimeoutError},
+    },
+    thread,
     time::{Duration, Instant},
 };
 
+use rdkafka::{
+    Offset, TopicPartitionList,
+    consumer::{BaseConsumer, Consumer as _},
+    error::KafkaResult,
+    message::BorrowedMessage,
+};
 use regex::Regex;
 use wire::ErrorCode;
 
-use super::{batches::Record, fetcher::Fetcher, membership::Membership};
+use super::{
+    config,
+    context::{Context, Event},
+    positions::{self, Positions},
+};
 use crate::{
     client::{
         Client, Properties,
-        metadata::{Metadata, TopicPartition, Topics},
-        text,
+        librdkafka::{Config, convert, preload_metadata},
+        metadata::{TopicPartition, Topics},
     },
     error::{Error, Result},
     interrupt,
 };
 
-/// New topics and partitions are discovered within this time.
-const METADATA_MAX_AGE: Duration = Duration::from_secs(5);
-
 /// The time limit for committing offsets and leaving the group on exit.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// Waiting is limited only by `--timeout-ms`.
+const UNLIMITED: Duration = Duration::from_secs(100 * 365 * 86_400);
+
 pub(super) enum Subscription {
     Topic(String),
+    /// Matched here, because librdkafka's patterns have POSIX syntax and also match internal topics.
     Pattern(Regex),
     /// A partition and its start position, read without a group.
-    Partition(TopicPartition, i64),
+    Partition(TopicPartition, Offset),
 }
 
 pub(super) struct Consumer {
     client: Client,
-    reader: Reader,
-}
-
-/// Separate from the client, so that [`Client::retry`] can borrow both.
-struct Reader {
+    config: Config,
     subscription: Subscription,
+    reset: Option<Offset>,
     auto_create: bool,
     include_internal: bool,
-    metadata: Metadata,
     metadata_max_age: Duration,
-    metadata_expires: Instant,
-    fetcher: Fetcher,
-    membership: Option<Membership>,
-    /// The partition counts of the subscribed topics at the last join. `None` if the member has to join.
-    joined_with: Option<BTreeMap<String, usize>>,
-    commit_interval: Option<Duration>,
-    last_commit: Instant,
+    /// Absent until the first poll has found the broker.
+    session: Option<Session>,
+}
+
+struct Session {
+    consumer: BaseConsumer<Context>,
+    events: Receiver<Event>,
+    topics: Vec<String>,
+    topics_expire: Instant,
 }
 
 impl Consumer {
     pub(super) fn new(subscription: Subscription, properties: &Properties) -> Result<Consumer> {
-        let mut fetcher = Fetcher::new(properties)?;
-        let membership = if let Subscription::Partition(partition, position) = &subscription {
-            fetcher.positions.insert(partition.clone(), *position);
-            None
-        } else {
-            Some(Membership::new(properties)?)
-        };
-        let commit_interval = properties.duration("auto.commit.interval.ms", 5000)?;
-        let reader = Reader {
+        let client = Client::new(properties)?;
+        let mut config = config::translate(&client, properties)?;
+        match subscription {
+            Subscription::Topic(_) => {}
+            // A matching topic that is deleted must not be created again.
+            Subscription::Pattern(_) => config.set("allow.auto.create.topics", false),
+            Subscription::Partition(..) => config.set("enable.auto.commit", false),
+        }
+        Ok(Consumer {
+            client,
+            config,
             subscription,
+            reset: config::reset_offset(properties)?,
             auto_create: properties.boolean("allow.auto.create.topics", true)?,
             include_internal: !properties.boolean("exclude.internal.topics", true)?,
-            metadata: Metadata::default(),
-            metadata_max_age: properties.duration("metadata.max.age.ms", 300_000)?.min(METADATA_MAX_AGE),
-            metadata_expires: Instant::now(),
-            fetcher,
-            membership,
-            joined_with: None,
-            commit_interval: properties.boolean("enable.auto.commit", true)?.then_some(commit_interval),
-            last_commit: Instant::now(),
-        };
-        Ok(Consumer { client: Client::new(properties)?, reader })
+            metadata_max_age: config::metadata_max_age(properties)?,
+            session: None,
+        })
     }
 
-    /// Waits for at least one record, through any outage. Records are returned again until they are marked as consumed.
-    pub(super) fn poll(&mut self, deadline: Option<Instant>, limit: usize) -> Result<Vec<Record>> {
+    /// Waits for one record, through any outage, and passes it to `print`. Its offset is committed only if `print`
+    /// succeeds. The outer error is the consumer's, and the inner error is that of `print`.
+    pub(super) fn poll<E>(
+        &mut self,
+        deadline: Option<Instant>,
+        print: impl FnOnce(&BorrowedMessage<'_>) -> std::result::Result<(), E>,
+    ) -> Result<std::result::Result<(), E>> {
         self.client.deadline = deadline;
-        let attempt_limit = Duration::from_millis(i32::MAX as u64);
+        let remaining = || deadline.map_or(UNLIMITED, |deadline| deadline.saturating_duration_since(Instant::now()));
         loop {
             interrupt::check()?;
-            let outcome = self.client.retry_for(attempt_limit, |client| {
-                self.reader.step(client, limit).map_err(|error| {
-                    self.reader.metadata_expires = Instant::now();
-                    let is_missing = error.code() == Some(ErrorCode::UnknownTopicOrPartition);
-                    if is_missing { Error::Unavailable(error.to_string()) } else { error }
-                })
-            });
-            match outcome {
-                Ok(records) if !records.is_empty() => return Ok(records),
-                Ok(_) | Err(Error::Timeout(_)) => {}
-                Err(error) => return Err(error),
+            self.update_subscription()?;
+            if let Some(Session { consumer, .. }) = &self.session {
+                // Storing fails only if the partition has been revoked, and then its new owner repeats the record.
+                match consumer.poll(remaining().min(interrupt::CHECK_INTERVAL)) {
+                    Some(Ok(record)) => {
+                        return Ok(print(&record).inspect(|()| drop(consumer.store_offset_from_message(&record))));
+                    }
+                    // The context has received the same error, with its reason.
+                    Some(Err(_)) => {}
+                    None => drop(positions::store_current(consumer)),
+                }
             }
-            if deadline.is_some_and(|deadline| deadline <= Instant::now()) {
+            self.handle_events()?;
+            if remaining().is_zero() {
                 return Err(Error::Timeout("no record arrived within --timeout-ms".to_owned()));
             }
         }
     }
 
-    pub(super) fn mark_consumed(&mut self, record: &Record) {
-        self.seek(&record.partition, record.offset.saturating_add(1));
-    }
-
-    /// Undoes [`Consumer::mark_consumed`] for records that could not be printed.
-    pub(super) fn rewind(&mut self, records: &[Record]) {
-        records.iter().rev().for_each(|record| self.seek(&record.partition, record.offset));
-    }
-
-    fn seek(&mut self, partition: &TopicPartition, offset: i64) {
-        if let Some(position) = self.reader.fetcher.positions.get_mut(partition) {
-            *position = offset;
+    /// Commits the stored offsets and leaves the group. Another signal ends the wait.
+    pub(super) fn close(mut self) {
+        let Some(Session { consumer, events, .. }) = self.session else { return };
+        let (finished, closed) = mpsc::channel::<()>();
+        thread::spawn(move || drop((consumer, finished)));
+        let start = Instant::now();
+        while closed.recv_timeout(interrupt::CHECK_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+            if start.elapsed() >= CLOSE_TIMEOUT || interrupt::check().is_err() {
+                errln!("WARN cannot commit offsets and leave the group; the member remains until its session expires");
+                break;
+            }
+        }
+        for event in events.try_iter() {
+            if let Event::Warning(warning) = event {
+                self.client.warn(warning);
+            }
         }
     }
 
-    pub(super) fn close(mut self) {
-        self.client.deadline = Some(Instant::now() + CLOSE_TIMEOUT);
-        self.reader.commit(&mut self.client);
-        if let Some(Err(error)) = self.reader.membership.map(|membership| membership.leave(&mut self.client)) {
-            errln!("WARN cannot leave the group, so the member remains until its session expires: {error}");
+    fn handle_events(&mut self) -> Result<()> {
+        let has_group = !matches!(self.subscription, Subscription::Partition(..));
+        for event in self.session.iter().flat_map(|session| session.events.try_iter()) {
+            match event {
+                Event::Warning(warning) => self.client.warn(warning),
+                // librdkafka looks up a coordinator even if it does not join the group.
+                Event::Error(error) if !has_group && error.code() == Some(ErrorCode::GroupAuthorizationFailed) => {}
+                Event::Error(error) => self.client.warn_if_retriable(error)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Starts librdkafka once the topic exists, and follows the topics that match a pattern.
+    fn update_subscription(&mut self) -> Result<()> {
+        let is_fixed = !matches!(self.subscription, Subscription::Pattern(_));
+        if self.session.as_ref().is_some_and(|session| is_fixed || Instant::now() < session.topics_expire) {
+            return Ok(());
+        }
+        let topics = self.find_topics()?;
+        let session = match &mut self.session {
+            Some(session) => session,
+            empty => {
+                let (sender, events) = mpsc::channel();
+                let context = Context { events: sender, positions: Mutex::new(Positions::new(self.reset)) };
+                let consumer = self.config.create(&self.client, context)?;
+                empty.insert(Session { consumer, events, topics: Vec::new(), topics_expire: Instant::now() })
+            }
+        };
+        if topics != session.topics {
+            subscribe(&session.consumer, &self.subscription, &topics).map_err(|error| convert(&error))?;
+        }
+        (session.topics, session.topics_expire) = (topics, Instant::now() + self.metadata_max_age);
+        Ok(())
+    }
+
+    fn find_topics(&mut self) -> Result<Vec<String>> {
+        match &self.subscription {
+            Subscription::Pattern(pattern) => {
+                let mut topics = self.client.retry_for(UNLIMITED, |client| client.try_metadata(Topics::All))?.topics;
+                topics.retain(|name, topic| pattern.is_match(name) && (self.include_internal || !topic.is_internal));
+                Ok(topics.into_keys().collect())
+            }
+            Subscription::Topic(topic) | Subscription::Partition(TopicPartition { topic, .. }, _) => {
+                self.client.wait_for_topic(topic, self.auto_create, UNLIMITED)?;
+                Ok(vec![topic.clone()])
+            }
         }
     }
 }
 
-impl Reader {
-    fn step(&mut self, client: &mut Client, limit: usize) -> Result<Vec<Record>> {
-        if self.metadata_expires <= Instant::now() {
-            self.refresh_metadata(client)?;
-        }
-        if let Some(membership) = &mut self.membership {
-            let counts = self.metadata.topics.iter().map(|(name, topic)| (name.clone(), topic.partitions.len()));
-            let counts = counts.collect();
-            if self.joined_with.as_ref() != Some(&counts) || !membership.heartbeat(client)? {
-                self.rejoin(client, counts)?;
-                return Ok(Vec::new());
-            }
-        }
-        if self.commit_interval.is_some_and(|interval| self.last_commit.elapsed() >= interval) {
-            self.commit(client);
-        }
-        self.fetcher.fetch(client, &self.metadata, limit)
+fn subscribe(consumer: &BaseConsumer<Context>, subscription: &Subscription, topics: &[String]) -> KafkaResult<()> {
+    if let Subscription::Partition(TopicPartition { topic, partition }, offset) = subscription {
+        preload_metadata(consumer.client(), topic);
+        let mut assignment = TopicPartitionList::new();
+        assignment.add_partition_offset(topic, *partition, *offset)?;
+        return consumer.assign(&assignment);
     }
-
-    /// Afterwards, the metadata contains exactly the subscribed topics that exist.
-    fn refresh_metadata(&mut self, client: &mut Client) -> Result<()> {
-        self.metadata = match &self.subscription {
-            Subscription::Pattern(pattern) => {
-                let mut all = client.try_metadata(Topics::All)?;
-                all.topics
-                    .retain(|name, topic| pattern.is_match(name) && (self.include_internal || !topic.is_internal));
-                all
-            }
-            Subscription::Topic(topic) | Subscription::Partition(TopicPartition { topic, .. }, _) => {
-                let names = [topic.as_str()];
-                let topics = if self.auto_create { Topics::AutoCreated(&names) } else { Topics::Named(&names) };
-                let metadata = client.try_metadata(topics)?;
-                metadata.topic(topic)?;
-                metadata
-            }
-        };
-        self.metadata_expires = Instant::now() + self.metadata_max_age;
-        Ok(())
+    if topics.is_empty() {
+        consumer.unsubscribe();
+        return Ok(());
     }
-
-    fn rejoin(&mut self, client: &mut Client, counts: BTreeMap<String, usize>) -> Result<()> {
-        self.commit(client);
-        self.joined_with = None;
-        let Some(membership) = &mut self.membership else { return Ok(()) };
-        let Some(partitions) = membership.join(client, counts.keys().map(|topic| text(topic)).collect())? else {
-            return Ok(());
-        };
-        let committed = client.committed_offsets(&membership.group, true)?;
-        let mut positions = BTreeMap::new();
-        for partition in partitions {
-            // Without a committed offset, a retained partition continues where it was instead of starting over.
-            let known = committed.get(&partition).map(|c| c.offset).or(self.fetcher.positions.get(&partition).copied());
-            let position = known.map_or_else(|| self.fetcher.reset_position(&partition), Ok)?;
-            positions.insert(partition, position);
-        }
-        (self.fetcher.positions, self.joined_with) = (positions, Some(counts));
-        // The leader may know partitions that this member's metadata lacks.
-        self.metadata_expires = Instant::now();
-        Ok(())
-    }
-
-    /// As with the Java consumer's automatic commits, a failure is only a warning.
-    fn commit(&mut self, client: &mut Client) {
-        // During a rebalance, the positions may belong to partitions that another member now owns.
-        let is_enabled = self.commit_interval.is_some() && self.joined_with.is_some();
-        let Some(membership) = self.membership.as_ref().filter(|_| is_enabled) else { return };
-        let mut offsets = self.fetcher.positions.clone();
-        offsets.retain(|_, position| *position >= 0);
-        if let Err(error) = membership.commit(client, &offsets) {
-            client.warn(format!("cannot commit the offsets of group {}: {error}", membership.group));
-        }
-        self.last_commit = Instant::now();
-    }
+    consumer.subscribe(&Vec::from_iter(topics.iter().map(String::as_str)))
 }

@@ -1,6 +1,12 @@
 //! The output format (Kafka: `DefaultMessageFormatter`, KIP-431).
 
-use super::batches::Record;
+use std::panic::{self, AssertUnwindSafe};
+
+use rdkafka::{
+    Message, Timestamp,
+    message::{BorrowedMessage, Header, Headers},
+};
+
 use crate::{
     args::Args,
     client::Properties,
@@ -14,19 +20,17 @@ enum Column {
     Partition,
     Offset,
     Delivery,
-    Epoch,
     Headers,
     Key,
     Value,
 }
 
 /// In output order.
-const COLUMNS: [(&str, Column); 8] = [
+const COLUMNS: [(&str, Column); 7] = [
     ("print.timestamp", Column::Timestamp),
     ("print.partition", Column::Partition),
     ("print.offset", Column::Offset),
     ("print.delivery", Column::Delivery),
-    ("print.epoch", Column::Epoch),
     ("print.headers", Column::Headers),
     ("print.key", Column::Key),
     ("print.value", Column::Value),
@@ -34,6 +38,9 @@ const COLUMNS: [(&str, Column); 8] = [
 
 /// Returns `None` if the field has the wrong length for its type.
 type Deserializer = fn(&[u8]) -> Option<String>;
+
+/// The error describes the defect of the record.
+type Written = std::result::Result<(), &'static str>;
 
 pub(super) struct Formatter {
     columns: Vec<Column>,
@@ -54,6 +61,11 @@ impl Formatter {
             if let Some(class) = args.value(flag) {
                 properties.set_default(key, class);
             }
+        }
+        if properties.switch("print.epoch", false) {
+            return Err(
+                properties.unsupported("print.epoch", "the rdkafka crate does not expose a record's leader epoch")
+            );
         }
         let class = args.value("formatter").unwrap_or("DefaultMessageFormatter");
         let columns =
@@ -80,14 +92,12 @@ impl Formatter {
         })
     }
 
-    pub(super) fn format(&self, record: &Record) -> Result<Vec<u8>> {
+    pub(super) fn format(&self, record: &BorrowedMessage<'_>) -> Result<Vec<u8>> {
         let mut line = Vec::new();
         for (position, column) in self.columns.iter().enumerate() {
-            self.write_column(*column, record, &mut line).ok_or_else(|| {
-                let Record { partition, offset, .. } = record;
-                Error::Invalid(format!(
-                    "offset {offset} of {partition} has a field of the wrong size for its deserializer"
-                ))
+            self.write_column(*column, record, &mut line).map_err(|defect| {
+                let (topic, partition, offset) = (record.topic(), record.partition(), record.offset());
+                Error::Invalid(format!("offset {offset} of {topic}-{partition} has {defect}"))
             })?;
             let is_last = position + 1 == self.columns.len();
             line.extend(if is_last { &self.line_separator } else { &self.column_separator }.as_bytes());
@@ -95,47 +105,52 @@ impl Formatter {
         Ok(line)
     }
 
-    fn write_column(&self, column: Column, record: &Record, line: &mut Vec<u8>) -> Option<()> {
+    fn write_column(&self, column: Column, record: &BorrowedMessage<'_>, line: &mut Vec<u8>) -> Written {
         let text = match column {
-            Column::Timestamp => format!("{:?}:{}", record.timestamp_type, record.timestamp),
-            Column::Partition => format!("Partition:{}", record.partition.partition),
-            Column::Offset => format!("Offset:{}", record.offset),
+            Column::Timestamp => match record.timestamp() {
+                Timestamp::CreateTime(ms) => format!("CreateTime:{ms}"),
+                Timestamp::LogAppendTime(ms) => format!("LogAppendTime:{ms}"),
+                // A producer has set no timestamp.
+                Timestamp::NotAvailable => "CreateTime:-1".to_owned(),
+            },
+            Column::Partition => format!("Partition:{}", record.partition()),
+            Column::Offset => format!("Offset:{}", record.offset()),
             Column::Delivery => "Delivery:NOT_PRESENT".to_owned(),
-            Column::Epoch if record.leader_epoch < 0 => "Epoch:NOT_PRESENT".to_owned(),
-            Column::Epoch => format!("Epoch:{}", record.leader_epoch),
-            Column::Headers if record.headers.is_empty() => "NO_HEADERS".to_owned(),
             Column::Headers => return self.write_headers(record, line),
-            Column::Key => return self.write_field(self.key, &record.key, line),
-            Column::Value => return self.write_field(self.value, &record.value, line),
+            Column::Key => return self.write_field(self.key, record.key(), line),
+            Column::Value => return self.write_field(self.value, record.payload(), line),
         };
         line.extend(text.as_bytes());
-        Some(())
+        Ok(())
     }
 
-    fn write_headers(&self, record: &Record, line: &mut Vec<u8>) -> Option<()> {
-        for (position, (key, value)) in record.headers.iter().enumerate() {
+    fn write_headers(&self, record: &BorrowedMessage<'_>, line: &mut Vec<u8>) -> Written {
+        // The rdkafka crate panics on such a key, and has no other way to read headers.
+        let read = AssertUnwindSafe(|| Vec::from_iter(record.headers().into_iter().flat_map(Headers::iter)));
+        let headers = panic::catch_unwind(read).map_err(|_| "a header key that is not valid UTF-8")?;
+        if headers.is_empty() {
+            line.extend(b"NO_HEADERS");
+        }
+        for (position, Header { key, value }) in headers.into_iter().enumerate() {
             if position > 0 {
                 line.extend(self.headers_separator.as_bytes());
             }
-            line.extend(key);
+            line.extend(key.as_bytes());
             line.push(b':');
             self.write_field(self.headers, value, line)?;
         }
-        Some(())
+        Ok(())
     }
 
-    fn write_field(
-        &self,
-        deserializer: Option<Deserializer>,
-        field: &Option<Vec<u8>>,
-        line: &mut Vec<u8>,
-    ) -> Option<()> {
+    fn write_field(&self, deserializer: Option<Deserializer>, field: Option<&[u8]>, line: &mut Vec<u8>) -> Written {
         match (field, deserializer) {
             (None, _) => line.extend(self.null_literal.as_bytes()),
             (Some(bytes), None) => line.extend(bytes),
-            (Some(bytes), Some(deserialize)) => line.extend(deserialize(bytes)?.as_bytes()),
+            (Some(bytes), Some(deserialize)) => {
+                line.extend(deserialize(bytes).ok_or("a field of the wrong size for its deserializer")?.as_bytes());
+            }
         }
-        Some(())
+        Ok(())
     }
 }
 

@@ -50,7 +50,7 @@ pub(super) fn print(client: &mut Client, args: &Args) -> Result<()> {
 
 /// The assigned partitions, starting with the member that has the most, followed by the unassigned partitions.
 fn print_offsets(client: &mut Client, group: &DescribedGroup, verbose: bool) -> Result<()> {
-    let committed = client.committed_offsets(&group.group_id, false)?;
+    let committed = client.committed_offsets(&group.group_id)?;
     let mut members = assignments(group)?;
     members.sort_by_key(|(_, partitions)| Reverse(partitions.len()));
     let mut owners: Vec<_> =
@@ -59,7 +59,7 @@ fn print_offsets(client: &mut Client, group: &DescribedGroup, verbose: bool) -> 
     owners
         .extend(committed.keys().filter(|partition| !assigned.contains(partition)).map(|partition| (partition, None)));
     let partitions: Vec<_> = owners.iter().map(|(partition, _)| (*partition).clone()).collect();
-    let ends = client.list_each_offset(&partitions, LATEST, false)?;
+    let ends = client.list_each_offset(&partitions, LATEST)?;
     let row = |(partition, member): (&TopicPartition, Option<&DescribedGroupMember>)| {
         let current = committed.get(partition);
         let end = ends.get(partition).and_then(|end| end.clone().ok());

@@ -1,6 +1,5 @@
 //! `kafka-consumer-groups --reset-offsets` (KIP-122).
 
-use kafka_protocol::messages::OffsetCommitRequest;
 use wire::ErrorCode;
 
 use super::{
@@ -15,7 +14,6 @@ use crate::{
         Client,
         metadata::TopicPartition,
         offsets::{EARLIEST, LATEST, Offsets},
-        text,
     },
     error::{Error, Result},
     tools::shared::now_ms,
@@ -43,7 +41,7 @@ pub(super) fn run(client: &mut Client, args: &Args) -> Result<()> {
     for id in group::selected(client, args)? {
         let offsets = if is_inactive(client, &id)? { new_offsets(client, args, &id, &target)? } else { Offsets::new() };
         if args.has("execute") {
-            client.commit_offsets(OffsetCommitRequest::default().with_group_id(text(&id)), &offsets)?;
+            client.commit_offsets(&id, &offsets)?;
         }
         plan.insert(id, offsets);
     }
@@ -90,7 +88,7 @@ fn is_inactive(client: &mut Client, id: &str) -> Result<bool> {
 }
 
 fn new_offsets(client: &mut Client, args: &Args, id: &str, target: &Target) -> Result<Offsets> {
-    let committed: Offsets = client.committed_offsets(id, false)?.into_iter().map(|(p, c)| (p, c.offset)).collect();
+    let committed: Offsets = client.committed_offsets(id)?.into_iter().map(|(p, c)| (p, c.offset)).collect();
     let mut partitions = Vec::new();
     if args.has("all-topics") {
         partitions.extend(committed.keys().cloned());
