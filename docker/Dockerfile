@@ -14,8 +14,8 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     strip --strip-debug -o /usr/local/bin/pgqueue-gateway target/release/pgqueue-gateway
 
 FROM build AS build-tools
-# The console producer and consumer link librdkafka statically. Its build needs these programs.
-RUN apt-get update && apt-get install --yes --no-install-recommends g++ make
+# For building librdkafka, whose configure script probes for zlib and zstd. All three are linked statically.
+RUN apt-get update && apt-get install --yes --no-install-recommends g++ libzstd-dev make zlib1g-dev
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
     cargo build --release --locked -p kafka-tools && \
