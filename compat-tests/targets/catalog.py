@@ -50,6 +50,7 @@ TARGETS = (
     script("differential", "Responses compared with Apache Kafka", "differential", "test", "reference-broker", "all"),
     script("authorizer", "ACL decisions compared with Apache Kafka", "differential", "authorizer", "reference-broker", "fewer ACL sets"),
     script("tools", "Output of Kafka's command-line tools compared with Apache Kafka", "kafka-tools", "compare", "reference-broker"),
+    script("native-tools", "Output of the native command-line tools compared with Kafka's tools", "kafka-tools", "native"),
     on_default_gateway("suites", "franz-go", "franz-go's tests"),
     suite("franz-go", "franz-go's tests that need SASL or batch storage", suffix="-settings"),
     suite("kfake", "Apache Kafka's tests, as ported by franz-go"),
