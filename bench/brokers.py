@@ -60,9 +60,14 @@ class Broker(abc.ABC):
 
 
 class StandaloneGateway(Broker):
-    def __init__(self, directory: Path, binary: str) -> None:
+    """With `template`, it starts as in the standalone image, which runs initdb when it is built."""
+
+    def __init__(self, directory: Path, binary: str, template: bool) -> None:
         super().__init__(directory)
         self.command = [binary, "standalone", "--http-listen", free_address()]
+        if template:
+            subprocess.run([binary, "create-template", directory / "template"], check=True)
+            self.command += ["--postgres-template", str(directory / "template")]
 
     def launch(self, log: IO[bytes]) -> "subprocess.Popen[bytes]":
         # An inherited database URL would replace the PostgreSQL server that is to be measured.

@@ -163,7 +163,7 @@ def memory(run: Run, sizes: Sizes) -> list[str]:
 
 def startup(run: Run, sizes: Sizes) -> list[str]:
     columns = {"Empty volume (s)": "empty_s", "Restart (s)": "restart_s", "Idle memory (MB)": "idle_pss_mb"}
-    figures = lane_table(run, columns, {"gateway": "Gateway with PostgreSQL", "kafka": "Kafka"})
+    figures = lane_table(run, columns, {"gateway": "Gateway", "initdb": "Gateway without a template", "kafka": "Kafka"})
     blocks = [
         f"""`pgqueue-gateway standalone` runs its own PostgreSQL server. Each system starts on an empty directory, idles for
         {sizes.startup_idle_seconds} seconds, is stopped with SIGTERM and starts again on the same directory. The times run from the start
@@ -171,8 +171,9 @@ def startup(run: Run, sizes: Sizes) -> list[str]:
         client sends a Metadata and a Produce request and retries after {RETRY_SECONDS * 1000:g} ms, so a client library's backoff is not
         included. Memory is the proportional set size (PSS) of all of a system's processes at the end of the idle period.""",
         """Kafka starts as it does in the `apache/kafka` image: with a 1 GB heap and class data sharing archives, and with one JVM that
-        formats the storage, or finds it formatted, before the broker's JVM. Neither system runs in a container, and an unmeasured start
-        puts the programs of both into the page cache.""",
+        formats the storage, or finds it formatted, before the broker's JVM. The gateway starts as it does in the standalone image, which
+        copies a template of an empty PostgreSQL cluster; without one, the first start runs `initdb`. Neither system runs in a container,
+        and an unmeasured start puts the programs of both into the page cache.""",
         figures,
     ]
     if "kafka" in run["lanes"]:

@@ -40,6 +40,7 @@ RUN /usr/local/lib/pgqueue-gateway/install.sh
 
 ENV PATH=/usr/lib/postgresql/$POSTGRES_MAJOR/bin:$PATH \
     KAFKA_HOME=/opt/kafka \
+    PGQUEUE_GATEWAY_POSTGRES_TEMPLATE=/usr/local/lib/pgqueue-gateway/template \
     PGQUEUE_GATEWAY_POSTGRES_SOCKET_DIR=/run/postgresql
 EXPOSE 9092
 VOLUME /var/lib/kafka/data

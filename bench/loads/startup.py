@@ -25,11 +25,13 @@ class Startup(Load):
     uses_shared_servers = False
 
     def lanes(self, bench: BareBench) -> list[str]:
-        return ["gateway", "kafka"] if bench.kafka_jars else ["gateway"]
+        return ["gateway", "initdb", "kafka"] if bench.kafka_jars else ["gateway", "initdb"]
 
     @contextlib.contextmanager
     def prepared(self, bench: BareBench) -> Iterator[dict[str, Broker]]:
-        brokers: dict[str, Broker] = {"gateway": StandaloneGateway(WORK / "startup/gateway", bench.gateway)}
+        brokers: dict[str, Broker] = {
+            lane: StandaloneGateway(WORK / "startup" / lane, bench.gateway, template=lane == "gateway") for lane in ("gateway", "initdb")
+        }
         if bench.kafka_jars:
             brokers["kafka"] = ApacheKafka(WORK / "startup/kafka", bench.kafka_jars)
         # An unmeasured start fills the page cache and writes Kafka's class data archives.

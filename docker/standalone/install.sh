@@ -34,6 +34,11 @@ chmod -R a+rX "$here"
 groupadd --gid 1000 appuser
 useradd --uid 1000 --gid 1000 --create-home --shell /bin/bash appuser
 
+# Copying a cluster is much faster than initdb. A container can run with any user ID.
+pgqueue-gateway create-template "$here/template"
+chown -R root:root "$here/template"
+chmod -R a+rX "$here/template"
+
 # Scripts written for Kafka's images use `echo -e`, `[[` and `source` under /bin/sh, which Debian's dash does not support.
 # dash also drops variables with a hyphen in their name, such as those for SCRAM-SHA-256.
 ln -sf bash /usr/bin/sh

@@ -89,6 +89,7 @@ fn run_command(command: Command, kafka: KafkaConfig) -> Result<(), Failure> {
         Command::Top(database) => runtime.block_on(top::run(database)),
         Command::Users(options) => runtime.block_on(users::run(options)),
         Command::Health(options) => runtime.block_on(health::run(options)),
+        Command::CreateTemplate { dir } => local_postgres::create_template(&dir).map_err(Failure::failed),
         Command::Completions { shell } => shell_support::print_completions(shell),
         Command::ManPages { dir } => shell_support::write_man_pages(&dir),
         Command::ApiTable => output::print_text(&gateway::api::markdown_table()),

@@ -99,6 +99,11 @@ pub(crate) enum Command {
     Users(UsersOptions),
     /// Check whether a running gateway is ready, for container health checks
     Health(HealthOptions),
+    /// Save an empty PostgreSQL cluster for `standalone --postgres-template`, typically when an image is built
+    CreateTemplate {
+        /// Directory to create
+        dir: PathBuf,
+    },
     /// Print a shell completion script
     Completions {
         /// Shell for which to print the script
@@ -281,6 +286,7 @@ fn check(cli: &Cli) -> Result<(), Failure> {
         | Command::Top(_)
         | Command::Users(_)
         | Command::Health(_)
+        | Command::CreateTemplate { .. }
         | Command::Completions { .. }
         | Command::ManPages { .. }
         | Command::ApiTable

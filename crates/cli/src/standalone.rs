@@ -56,6 +56,12 @@ pub(crate) struct StandaloneOptions {
     #[arg(long, value_name = "DIR")]
     postgres_socket_dir: Option<PathBuf>,
 
+    /// Template to copy on the first start instead of running `initdb`; see `create-template`
+    ///
+    /// It is ignored if it does not exist or has another major version than the installed PostgreSQL.
+    #[arg(long, value_name = "DIR")]
+    postgres_template: Option<PathBuf>,
+
     /// Run only the built-in PostgreSQL server, without the gateway, for example to restore a dump
     #[arg(long)]
     postgres_only: bool,

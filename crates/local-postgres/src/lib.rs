@@ -18,7 +18,7 @@ mod supervised;
 
 pub use error::Error;
 pub use os_user::is_root;
-pub use supervised::{Endpoints, SupervisedPostgres};
+pub use supervised::{Endpoints, SupervisedPostgres, create_template};
 
 use os_user::OsUser;
 use programs::Programs;

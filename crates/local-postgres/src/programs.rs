@@ -93,6 +93,10 @@ fn versioned_dirs(bases: &[(PathBuf, &str)]) -> Vec<PathBuf> {
 }
 
 fn major_version(dir: &Path) -> Option<u32> {
+    // Debian's path has the version, and running the server to ask takes a noticeable part of a restart.
+    if let Ok(versioned) = dir.strip_prefix(VERSIONED[0].0) {
+        return versioned.iter().next()?.to_str()?.parse().ok();
+    }
     let output = Command::new(dir.join("postgres")).arg("--version").stdin(Stdio::null()).output().ok()?;
     parse_major(&String::from_utf8(output.stdout).ok()?)
 }

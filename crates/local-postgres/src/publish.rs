@@ -33,7 +33,8 @@ pub(crate) fn publish(dir: &Path, flush: bool) -> Result<(), Error> {
     rename().map_err(|error| Error::io(&data, error))
 }
 
-fn flush_tree(root: &Path) -> io::Result<()> {
+/// A running server may delete files meanwhile.
+pub(crate) fn flush_tree(root: &Path) -> io::Result<()> {
     let mut paths = Vec::new();
     list(root.to_owned(), &mut paths)?;
     thread::scope(|scope| {
@@ -57,7 +58,8 @@ fn list(path: PathBuf, paths: &mut Vec<PathBuf>) -> io::Result<()> {
 }
 
 fn flush_one(path: &Path) -> io::Result<()> {
-    match File::open(path)?.sync_all() {
+    match File::open(path).and_then(|file| file.sync_all()) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         // Some file systems cannot flush a directory. PostgreSQL ignores that too.
         Err(error) if error.kind() == io::ErrorKind::InvalidInput && path.is_dir() => Ok(()),
         flushed => flushed,

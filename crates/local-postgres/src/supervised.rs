@@ -2,22 +2,25 @@
 
 mod leftovers;
 mod process;
+mod template;
 
 use std::{
     fs::{self, File, Permissions},
-    io::Write,
+    io::{self, Write},
     net::SocketAddr,
     os::unix::fs::{DirBuilderExt, PermissionsExt},
     path::{Path, PathBuf},
+    thread::{self, JoinHandle},
 };
 
 use self::process::Process;
+pub use self::template::create_template;
 use crate::{
     Error, LONGEST_SOCKET_DIR, initialise, lock,
     os_user::OsUser,
     prepare_dir,
     programs::Programs,
-    publish::{DATA, UNFINISHED, publish},
+    publish::{DATA, UNFINISHED, flush_tree, publish},
     random_password, write_settings,
 };
 
@@ -39,6 +42,8 @@ pub struct SupervisedPostgres {
     // Declared first, so that the server stops before its directories are released.
     process: Process,
     is_provisional: bool,
+    /// Writes a provisional database's initial files to disk while the caller creates its schema.
+    early_flush: Option<JoinHandle<io::Result<()>>>,
     installation: Installation,
 }
 
@@ -61,12 +66,12 @@ impl SupervisedPostgres {
         dir.join(DATA).exists()
     }
 
-    /// Launches the server, on a [provisional](Self::is_provisional) database if `dir` has none yet. `log` receives
-    /// each line of the server's log.
+    /// Launches the server, on a [provisional](Self::is_provisional) database if `dir` has none yet. That is a
+    /// copy of `template`, if it has the installed major version. `log` receives each line of the server's log.
     ///
     /// # Errors
     /// PostgreSQL is missing or has another major version than the data, or the directory is unusable or in use.
-    pub fn spawn(dir: &Path, endpoints: &Endpoints, log: fn(&str)) -> Result<Self, Error> {
+    pub fn spawn(dir: &Path, template: Option<&Path>, endpoints: &Endpoints, log: fn(&str)) -> Result<Self, Error> {
         let programs = programs_for(dir)?;
         let user = OsUser::for_directory(dir)?;
         let dir = prepare_dir(dir, &user)?;
@@ -74,12 +79,18 @@ impl SupervisedPostgres {
         user.own(&dir.join("lock"))?;
         let is_provisional = !Self::exists(&dir);
         if is_provisional {
-            initialise(None, &dir, &user, &programs, leftovers::stop_processes(&dir, &user)?.into())?;
+            let process_lock = leftovers::stop_processes(&dir, &user)?;
+            match template.filter(|template| template::fits(template, &programs)) {
+                Some(template) => template::copy(template, &dir, &user)?,
+                None => drop(initialise(None, &dir, &user, &programs, process_lock.into())?),
+            }
         }
         let (socket_dir, has_temporary_socket_dir) = prepare_socket_dir(&dir, endpoints, &user)?;
         let tcp = endpoints.tcp;
         let installation = Installation { dir, programs, user, tcp, socket_dir, has_temporary_socket_dir, log, _lock };
-        Ok(Self { process: installation.launch(is_provisional)?, is_provisional, installation })
+        let (process, data) = (installation.launch(is_provisional)?, installation.data(is_provisional));
+        let early_flush = is_provisional.then(|| thread::spawn(move || flush_tree(&data)));
+        Ok(Self { process, is_provisional, early_flush, installation })
     }
 
     /// A provisional database runs without `fsync`, so that creating a schema is fast. It is discarded unless
@@ -95,6 +106,10 @@ impl SupervisedPostgres {
     /// The server did not shut down cleanly, or a file cannot be written.
     pub fn make_durable(&mut self) -> Result<(), Error> {
         self.process.stop()?;
+        // The operating system reports a write error only once, so the second flush would not see it.
+        if let Some(Ok(Err(error))) = self.early_flush.take().map(JoinHandle::join) {
+            return Err(Error::io(&self.installation.dir, error));
+        }
         publish(&self.installation.dir, true)?;
         self.is_provisional = false;
         self.process = self.installation.launch(false)?;

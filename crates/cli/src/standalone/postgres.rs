@@ -23,7 +23,9 @@ pub(super) async fn start(
     let endpoints = Endpoints { tcp: options.postgres_listen, socket_dir: options.postgres_socket_dir.clone() };
     info!(dir = %dir.display(), "no database URL is set; starting the built-in PostgreSQL server");
     data_dir::prepare_log_dir(dir).map_err(|source| failure(Error::Io { path: dir.to_owned(), source }))?;
-    let mut server = block_in_place(|| SupervisedPostgres::spawn(dir, &endpoints, log)).map_err(failure)?;
+    let mut server =
+        block_in_place(|| SupervisedPostgres::spawn(dir, options.postgres_template.as_deref(), &endpoints, log))
+            .map_err(failure)?;
     let database = &mut options.config.store.postgres;
     database.database_url = Some(server.url());
     // These are meant for another server.

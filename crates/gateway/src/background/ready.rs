@@ -16,9 +16,10 @@ use crate::{
 pub(crate) async fn prepare(shared: &Shared) -> Result<(), StoreError> {
     prepare_schema(shared).await?;
     startup_settings::store(&shared.config, &shared.store).await?;
-    advance_sequences(shared).await?;
+    let (advanced, warnings) = tokio::join!(advance_sequences(shared), shared.store.schema.server_warnings());
+    advanced?;
     // Advisory: a role that cannot read the statistics views can still serve.
-    for warning in shared.store.schema.server_warnings().await.unwrap_or_default() {
+    for warning in warnings.unwrap_or_default() {
         warn!("{warning}");
     }
     shared.authorizer.refresh(&shared.store.security).await?;

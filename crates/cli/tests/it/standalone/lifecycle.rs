@@ -60,6 +60,30 @@ fn an_interrupted_first_start_is_repeated() {
 }
 
 #[test]
+fn copies_of_a_template_are_different_kafka_clusters() {
+    let mut brokers = [Broker::new(), Broker::new(), Broker::new()];
+    let template = brokers[0].dir.join("template").to_str().unwrap().to_owned();
+    for expected in [0, 1] {
+        brokers[0].spawn(&["create-template", &template]);
+        assert_eq!(brokers[0].exit_code(), Some(expected), "{}", brokers[0].output());
+    }
+    let mut identifiers = Vec::new();
+    for broker in &mut brokers {
+        if identifiers.len() == 2 {
+            fs::write(format!("{template}/data/PG_VERSION"), "13\n").unwrap();
+        }
+        broker.set("PGQUEUE_GATEWAY_POSTGRES_TEMPLATE", &template);
+        broker.start();
+        let queries = ["SELECT system_identifier FROM pg_control_system()", "TABLE queue.metadata_queue_kafka_cluster"];
+        let [system, cluster] = queries.map(|query| succeeded(psql(&broker.url(), query)));
+        identifiers.push((system, cluster.split('|').nth(1).unwrap().to_owned()));
+    }
+    assert_eq!(identifiers[0].0, identifiers[1].0);
+    assert_ne!(identifiers[0].1, identifiers[1].1);
+    assert_ne!(identifiers[0].0, identifiers[2].0, "a template of another version must not be copied");
+}
+
+#[test]
 fn kafkas_data_is_untouched_and_a_second_process_is_rejected() {
     let mut broker = Broker::new();
     fs::create_dir(broker.dir.join("logs/events-0")).unwrap();
