@@ -97,6 +97,7 @@ need_compat() {
     need curl curl
     need ps procps
     need ip iproute2
+    need /usr/sbin/debootstrap debootstrap
     need prometheus prometheus
     need systemd-analyze systemd
     # The certificates of docs/security.md.

@@ -67,6 +67,7 @@ TARGETS = (
     script("debezium", "Debezium on the gateway's own database", "debezium"),
     script("copied", "Kafka's transactional copier under `kill -9`", "kafka-tools", "copied"),
     script("docs", "The commands and client examples in the README and the manual", "docs", in_ci="all"),
+    script("install", "Installing from the package, the tarball and a Git URL", "install"),
     Target("pgbouncer", "Pooler tests on a PgBouncer that tracks prepared statements", "postgres/pgbouncer.sh"),
     Target("generated", "The generated table of request fields is current",
            '../scripts/generate_shapes.py "$(apache-kafka/server.sh jars)"/kafka-clients-*.jar --check', ("differential",), in_ci="all"),
