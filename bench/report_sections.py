@@ -178,7 +178,7 @@ def startup(run: Run, sizes: Sizes) -> list[str]:
     ]
     if "kafka" in run["lanes"]:
         found = Found(run["lanes"])
-        ratios = [number(found.ratio(metric, "gateway", "kafka"), digits=2) for metric in columns.values()]
+        ratios = [number(found.ratio(metric, "gateway", "kafka"), digits=3) for metric in columns.values()]
         blocks[-1] += f"\n| Gateway relative to Kafka | {' | '.join(ratios)} |"
         empty, restart = (number(found.median("kafka", metric)) for metric in ("empty_format_s", "restart_format_s"))
         blocks.append(f"Kafka's times include {empty} s for the formatting step on the empty volume and {restart} s on the restart.")
