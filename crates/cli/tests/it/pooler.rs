@@ -83,7 +83,10 @@ async fn a_pooler_that_loses_prepared_statements_is_refused() {
     let pooler = PgBouncer::start(&database, &["pool_mode = transaction", forgets]).await;
     let serve = ["serve", "--listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"];
     for command in [&["check"][..], &["migrate"], &serve] {
-        let output = gateway(command).args(["--database-url", &pooler.url(&database)]).output().unwrap();
+        // A `serve` that misses the problem would never exit.
+        let mut limited = std::process::Command::new("timeout");
+        limited.args(["60", env!("CARGO_BIN_EXE_pgqueue-gateway")]).args(command);
+        let output = limited.args(["--database-url", &pooler.url(&database)]).output().unwrap();
         assert_fails(&output, 1, "set pool_mode to session");
     }
 }

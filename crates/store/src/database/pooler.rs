@@ -1,7 +1,10 @@
 //! What a pooler in transaction mode does to sessions (B053): it gives that of one client to another one between two
 //! transactions. Both questions are asked with two connections, of which the other one takes the session of the first.
 
-use sqlx::{Connection, PgConnection, Row};
+use std::sync::Arc;
+
+use sqlx::{AssertSqlSafe, Connection, PgConnection, Row};
+use uuid::Uuid;
 
 use super::transport::Server;
 use crate::error::{POOLER_LOSES_STATEMENTS, StoreError};
@@ -14,20 +17,29 @@ const ROUNDS: usize = 16;
 /// run somebody else's of the same name. Others if the server cannot be asked.
 pub(super) async fn check_statements(server: &Server) -> Result<(), StoreError> {
     let (mut one, mut other) = (server.connect().await?, server.connect().await?);
+    // An earlier check may have left a statement of the same name in the pooler's sessions, so the result is unique.
+    let token = Uuid::new_v4().to_string();
+    let select: Arc<str> = format!("SELECT '{token}'::text").into();
     let used = async {
         for _ in 0..ROUNDS {
-            sqlx::query("SELECT 1").execute(&mut one).await?;
+            sqlx::query(AssertSqlSafe(select.clone())).execute(&mut one).await?;
             sqlx::raw_sql("BEGIN; SELECT 1").execute(&mut other).await?;
-            sqlx::query("SELECT 1").execute(&mut one).await?;
+            let row = sqlx::query(AssertSqlSafe(select.clone())).fetch_optional(&mut one).await?;
             sqlx::raw_sql("ROLLBACK").execute(&mut other).await?;
+            if !row.is_some_and(|row| row.try_get(0).is_ok_and(|found: &str| found == token)) {
+                return Ok(false);
+            }
         }
-        Ok(())
+        Ok(true)
     }
     .await;
     close([one, other]).await;
     match used {
-        Err(sqlx::Error::Database(_)) => Err(StoreError::SchemaNotReady(POOLER_LOSES_STATEMENTS.to_owned())),
-        used => Ok(used?),
+        Ok(true) => Ok(()),
+        Ok(false) | Err(sqlx::Error::Database(_)) => {
+            Err(StoreError::SchemaNotReady(POOLER_LOSES_STATEMENTS.to_owned()))
+        }
+        Err(error) => Err(error.into()),
     }
 }
 
