@@ -105,7 +105,7 @@ impl Users {
                 file.unenforceable(format_args!("{} has no {SECTION} section for listener {listener}", file.value))
             );
         }
-        // A configuration for a mechanism that is not enabled authenticates nobody.
+        // A configuration for a mechanism that is not enabled has no effect.
         scope.take_matching(is_jaas_setting);
         Ok(users)
     }

@@ -1,6 +1,6 @@
 //! A saved result of `initdb`, which is about ten times faster to copy than to create.
 //!
-//! It has no schema and therefore none of the gateway's identifiers or secrets, and nobody knows its password.
+//! It has no schema and therefore none of the gateway's identifiers or secrets, and its random password is discarded.
 
 use std::{
     fs::{self, Permissions},
