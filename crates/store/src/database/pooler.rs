@@ -1,8 +1,6 @@
 //! What a pooler in transaction mode does to sessions (B053): it gives that of one client to another one between two
 //! transactions. Both questions are asked with two connections, of which the other one takes the session of the first.
 
-use std::sync::Arc;
-
 use sqlx::{AssertSqlSafe, Connection, PgConnection, Row};
 use uuid::Uuid;
 
@@ -19,14 +17,13 @@ pub(super) async fn check_statements(server: &Server) -> Result<(), StoreError> 
     let (mut one, mut other) = (server.connect().await?, server.connect().await?);
     // An earlier check may have left a statement of the same name in the pooler's sessions, so the result is unique.
     let token = Uuid::new_v4().to_string();
-    let select: Arc<str> = format!("SELECT '{token}'::text").into();
     let used = async {
         for _ in 0..ROUNDS {
-            sqlx::query(AssertSqlSafe(select.clone())).execute(&mut one).await?;
+            let before = runs_own_statement(&mut one, &token).await?;
             sqlx::raw_sql("BEGIN; SELECT 1").execute(&mut other).await?;
-            let row = sqlx::query(AssertSqlSafe(select.clone())).fetch_optional(&mut one).await?;
+            let after = runs_own_statement(&mut one, &token).await?;
             sqlx::raw_sql("ROLLBACK").execute(&mut other).await?;
-            if !row.is_some_and(|row| row.try_get(0).is_ok_and(|found: &str| found == token)) {
+            if !(before && after) {
                 return Ok(false);
             }
         }
@@ -41,6 +38,11 @@ pub(super) async fn check_statements(server: &Server) -> Result<(), StoreError> 
         }
         Err(error) => Err(error.into()),
     }
+}
+
+async fn runs_own_statement(connection: &mut PgConnection, token: &str) -> Result<bool, sqlx::Error> {
+    let row = sqlx::query(AssertSqlSafe(format!("SELECT '{token}'::text"))).fetch_optional(connection).await?;
+    Ok(row.is_some_and(|row| row.try_get(0).is_ok_and(|found: &str| found == token)))
 }
 
 /// Whether sessions change hands. Who listens in one of them hears nothing, and whoever has it next gets notifications
