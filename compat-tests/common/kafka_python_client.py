@@ -122,12 +122,16 @@ def group(assignors):
 class Member(ConsumerRebalanceListener):
     def __init__(self, consumer, topic):
         self.consumer, self.topic, self.processed = consumer, topic, Processed()
+        self.last_revoked = None
 
     def on_partitions_assigned(self, assigned):
+        self.last_revoked = None
         self.processed.assigned([partition.partition for partition in assigned])
 
     def on_partitions_revoked(self, revoked):
-        if revoked:
+        # kafka-python repeats the callback if the consumer is closed during a rebalance.
+        if revoked and set(revoked) != self.last_revoked:
+            self.last_revoked = set(revoked)
             self.processed.revoked([partition.partition for partition in revoked])
 
     def on_partitions_lost(self, lost):
