@@ -89,8 +89,11 @@ fn failure(error: Error) -> Failure {
 }
 
 fn log(line: &str) {
-    match ["WARNING:", "ERROR:", "FATAL:", "PANIC:"].iter().any(|level| line.starts_with(level)) {
-        true => warn!(target: "postgres", "{line}"),
-        false => info!(target: "postgres", "{line}"),
+    let is_problem = ["WARNING:", "ERROR:", "FATAL:", "PANIC:"].iter().any(|level| line.starts_with(level));
+    // Every clean shutdown ends the remaining sessions with this FATAL message.
+    if is_problem && !line.ends_with("terminating connection due to administrator command") {
+        warn!(target: "postgres", "{line}");
+    } else {
+        info!(target: "postgres", "{line}");
     }
 }

@@ -13,7 +13,7 @@ use testkit::TestDatabase;
 use crate::{
     chaos_groups::wait,
     clients::{self, Clients},
-    commands::{assert_fails, gateway, text},
+    commands::{assert_fails, text},
     process::{GatewayProcess, free_port},
 };
 
