@@ -127,7 +127,7 @@ pub(crate) fn load(
         if listener.protocol.has_sasl() {
             let found = users.of_listener(&listener.name, &security.mechanisms, scope, &settings)?;
             security.plain_users = found.plain.filter(|_| options.own_value("sasl_plain_passwords").is_none());
-            config.server.sasl.add_scram.extend(found.scram);
+            users::add_missing(&mut config.server.sasl.add_scram, found.scram);
             kafka.warnings.extend(found.warning.filter(|_| !options.defines_users()));
         }
         config.server.listener_security.insert(listener.name.clone(), security);

@@ -222,6 +222,18 @@ fn each_listener_has_its_own_users_and_mechanisms() {
 }
 
 #[test]
+fn add_scram_overrides_a_jaas_password() {
+    let environment = format!(
+        "KAFKA_LISTENERS=A://:1,B://:2\nKAFKA_LISTENER_SECURITY_PROTOCOL_MAP=A:SASL_PLAINTEXT,B:SASL_PLAINTEXT
+         KAFKA_SASL_JAAS_CONFIG={SCRAM} username=admin password=jaas;"
+    );
+    let arguments = ["standalone", "--add-scram", "SCRAM-SHA-256=[name=admin,password=own]"];
+    let users = load(&arguments, &environment).unwrap().0.sasl.add_scram;
+    let passwords: Vec<_> = users.iter().map(|user| (user.mechanism, user.password.expose())).collect();
+    assert_eq!(passwords, [(Mechanism::ScramSha256, "own"), (Mechanism::ScramSha512, "jaas")]);
+}
+
+#[test]
 fn bitnami_users_apply_to_every_password_mechanism() {
     let passwords = TemporaryFile::new("1,2\n");
     let config = standalone(&format!(

@@ -136,6 +136,15 @@ impl Users {
     }
 }
 
+/// The database has one credential per user and mechanism. `--add-scram` comes first, then the listeners in order.
+pub(super) fn add_missing(users: &mut Vec<ScramUser>, found: Vec<ScramUser>) {
+    for user in found {
+        if !users.iter().any(|other| other.name == user.name && other.mechanism == user.mechanism) {
+            users.push(user);
+        }
+    }
+}
+
 /// Removes the global JAAS settings after the SASL listeners have read them.
 pub(super) fn take_global_settings(global: &mut Settings) {
     global.take_matching(is_jaas_setting);
