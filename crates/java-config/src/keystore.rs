@@ -18,7 +18,7 @@ pub struct Identity {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Format {
+enum Format {
     Jks,
     Pkcs12,
     /// Also any unrecognized contents.
@@ -26,8 +26,7 @@ pub enum Format {
 }
 
 impl Format {
-    #[must_use]
-    pub fn of(bytes: &[u8]) -> Self {
+    fn of(bytes: &[u8]) -> Self {
         match bytes {
             [0xfe, 0xed, 0xfe, 0xed, ..] => Self::Jks,
             // An ASN.1 sequence with a long or indefinite length.

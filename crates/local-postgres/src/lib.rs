@@ -22,7 +22,7 @@ pub use supervised::{Endpoints, SupervisedPostgres, create_template};
 
 use os_user::OsUser;
 use programs::Programs;
-use publish::{DATA, UNFINISHED, publish};
+use publish::{DATA, clear_unfinished, publish};
 use std::fs::{self, File, Permissions, TryLockError};
 use std::io::{self, Read};
 use std::net::TcpListener;
@@ -316,10 +316,7 @@ fn initialise(
     programs: &Programs,
     stdin: Stdio,
 ) -> Result<String, Error> {
-    let unfinished = dir.join(UNFINISHED);
-    if unfinished.exists() {
-        fs::remove_dir_all(&unfinished).map_err(|e| Error::io(&unfinished, e))?;
-    }
+    let unfinished = clear_unfinished(dir)?;
     let password = standby_of.map_or_else(random_password, |primary| Ok(primary.password.clone()))?;
     let password_file = dir.join("password");
     fs::write(&password_file, &password).map_err(|e| Error::io(&password_file, e))?;

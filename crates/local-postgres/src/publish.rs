@@ -18,6 +18,15 @@ pub(crate) const UNFINISHED: &str = "data.unfinished";
 /// File systems combine concurrent flushes into one journal commit. `initdb` flushes its 1,000 files one at a time.
 const FLUSH_THREADS: usize = 64;
 
+/// Deletes the remains of an interrupted attempt, and returns the path at which to create the cluster.
+pub(crate) fn clear_unfinished(dir: &Path) -> Result<PathBuf, Error> {
+    let unfinished = dir.join(UNFINISHED);
+    if unfinished.exists() {
+        fs::remove_dir_all(&unfinished).map_err(|error| Error::io(&unfinished, error))?;
+    }
+    Ok(unfinished)
+}
+
 /// Renames the unfinished cluster. With `flush`, the cluster is on disk before it has its final name.
 pub(crate) fn publish(dir: &Path, flush: bool) -> Result<(), Error> {
     let (unfinished, data) = (dir.join(UNFINISHED), dir.join(DATA));

@@ -14,7 +14,7 @@ use crate::{
     os_user::OsUser,
     prepare_dir,
     programs::Programs,
-    publish::{DATA, UNFINISHED, publish},
+    publish::{DATA, clear_unfinished, publish},
 };
 
 /// Creates a template in `dir`, which must not exist.
@@ -38,11 +38,7 @@ pub(super) fn fits(template: &Path, programs: &Programs) -> bool {
 
 /// Replaces the unfinished cluster in `dir`.
 pub(super) fn copy(template: &Path, dir: &Path, user: &OsUser) -> Result<(), Error> {
-    let unfinished = dir.join(UNFINISHED);
-    if unfinished.exists() {
-        fs::remove_dir_all(&unfinished).map_err(|error| Error::io(&unfinished, error))?;
-    }
-    copy_tree(&template.join(DATA), &unfinished, user)
+    copy_tree(&template.join(DATA), &clear_unfinished(dir)?, user)
 }
 
 fn copy_tree(from: &Path, to: &Path, user: &OsUser) -> Result<(), Error> {
