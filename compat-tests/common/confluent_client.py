@@ -106,14 +106,20 @@ def group(bootstrap, topic, name, assignor, instance_id):
     settings = {
         "bootstrap.servers": bootstrap,
         "group.id": name,
-        "partition.assignment.strategy": assignor,
         "auto.offset.reset": "earliest",
         "enable.auto.commit": False,
         "isolation.level": "read_uncommitted",
-        "session.timeout.ms": SESSION_TIMEOUT,
-        "heartbeat.interval.ms": HEARTBEAT_INTERVAL,
         "max.poll.interval.ms": REBALANCE_TIMEOUT,
+        # The default, 10 s, would let the session expire while a broker restarts.
+        "reconnect.backoff.max.ms": 1000,
     }
+    if assignor == "uniform":
+        settings["group.protocol"] = "consumer"
+        settings["group.remote.assignor"] = assignor
+    else:
+        settings["partition.assignment.strategy"] = assignor
+        settings["session.timeout.ms"] = SESSION_TIMEOUT
+        settings["heartbeat.interval.ms"] = HEARTBEAT_INTERVAL
     processed = Processed()
 
     def answered(error, partitions):

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,6 +19,7 @@ var balancers = map[string]kgo.GroupBalancer{
 	"range":              kgo.RangeBalancer(),
 	"roundrobin":         kgo.RoundRobinBalancer(),
 	"cooperative-sticky": kgo.CooperativeStickyBalancer(),
+	records.Uniform:      kgo.StickyBalancer(),
 }
 
 // joinPatience is how long a commit after a poll may take: the client holds commits
@@ -35,7 +37,7 @@ type member struct {
 func group(ctx context.Context, told records.Member) error {
 	m := &member{Member: told, pending: make(map[int32]kgo.EpochOffset)}
 	options := []kgo.Opt{
-		kgo.SeedBrokers(m.Bootstrap),
+		kgo.SeedBrokers(strings.Split(m.Bootstrap, ",")...),
 		kgo.ConsumeTopics(m.Topic),
 		kgo.ConsumerGroup(m.Group),
 		kgo.Balancers(balancers[m.Assignor]),
@@ -49,6 +51,9 @@ func group(ctx context.Context, told records.Member) error {
 		kgo.OnPartitionsAssigned(m.assigned),
 		kgo.OnPartitionsRevoked(m.revoked),
 		kgo.OnPartitionsLost(m.lost),
+	}
+	if m.Assignor == records.Uniform {
+		options = append(options, kgo.ServerSideBalancer())
 	}
 	if m.InstanceID != "" {
 		options = append(options, kgo.InstanceID(m.InstanceID))

@@ -23,6 +23,7 @@ var codecs = map[string]kgo.CompressionCodec{
 func main() {
 	capabilities := records.Everything()
 	capabilities.Admin = operations.Names()
+	capabilities.Group.ConsumerProtocol = true
 	records.Main(records.Client{
 		Capabilities: capabilities,
 		Produce:      produce,

@@ -24,6 +24,9 @@ const (
 	FetchWait = 250 * time.Millisecond
 )
 
+// Uniform is the server-side assignor, which selects the consumer protocol (KIP-848).
+const Uniform = "uniform"
+
 // closeTimeout is what a member may take for its end: some libraries cannot give
 // up a JoinGroup that waits for the other members.
 const closeTimeout = 9 * time.Second
@@ -33,6 +36,8 @@ type Group struct {
 	Assignors []string `json:"assignors"`
 	// Static is group.instance.id (KIP-345).
 	Static bool `json:"static"`
+	// ConsumerProtocol reports that the client accepts the assignor Uniform.
+	ConsumerProtocol bool `json:"consumer_protocol"`
 	// RebalanceEvents tells that assigned and revoked are printed.
 	RebalanceEvents bool `json:"rebalance_events"`
 	// Mixed tells that it can be in one group with every other client.
@@ -155,7 +160,8 @@ func group(client Client, args []string) error {
 		member.InstanceID = args[4]
 	}
 	able := client.Capabilities.Group
-	if !slices.Contains(able.Assignors, member.Assignor) {
+	serverSide := able.ConsumerProtocol && member.Assignor == Uniform
+	if !serverSide && !slices.Contains(able.Assignors, member.Assignor) {
 		return fmt.Errorf("unknown assignor %q, known are %v", member.Assignor, able.Assignors)
 	}
 	if member.InstanceID != "" && !able.Static {

@@ -1,10 +1,11 @@
-// The produce, consume and admin verbs of the compatibility tests with @platformatic/kafka.
+// The produce, consume, group and admin verbs of the compatibility tests with @platformatic/kafka.
 
 import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { Consumer, ListOffsetTimestamps, Producer } from '@platformatic/kafka'
 import { admin } from './admin.js'
+import { group } from './group.js'
 
 const CODECS = ['none', 'gzip', 'snappy', 'lz4']
 
@@ -111,9 +112,11 @@ if (verb === 'produce' && args.length === 4 && CODECS.includes(args[2])) {
   await produce(...args)
 } else if (verb === 'consume' && args.length === 2) {
   await consume(...args)
+} else if (verb === 'group' && args.length === 4 && args[3] === 'uniform') {
+  await group(...args)
 } else if (verb === 'admin' && args.length === 1) {
   await admin(...args)
 } else {
-  console.error('usage: produce BOOTSTRAP TOPIC CODEC FILE | consume BOOTSTRAP TOPIC | admin BOOTSTRAP')
+  console.error('usage: produce BOOTSTRAP TOPIC CODEC FILE | consume BOOTSTRAP TOPIC | group BOOTSTRAP TOPIC GROUP uniform | admin BOOTSTRAP')
   process.exitCode = 2
 }

@@ -18,7 +18,7 @@ build() {
 # Its zstd is that of Node 22 and newer. It reads the time between two records of a batch in 32 bits.
 capabilities() {
   cat <<'JSON'
-{"codecs": ["none", "gzip", "snappy", "lz4"], "binary": true, "headers": true, "null_header_values": true, "duplicate_headers": true, "null_key": true, "empty_key": true, "null_value": true, "empty_value": true, "timestamps": true, "max_value_bytes": 921600, "consume": {"timestamps": false}, "admin": ["describe_cluster", "create_topic", "delete_topic", "list_topics", "describe_topic", "create_partitions", "describe_configs", "alter_configs", "incremental_alter_configs", "list_offsets", "delete_records", "list_groups", "describe_group", "delete_group", "list_group_offsets", "alter_group_offsets", "delete_group_offsets", "describe_log_dirs", "describe_client_quotas", "alter_client_quotas", "describe_acls"]}
+{"codecs": ["none", "gzip", "snappy", "lz4"], "binary": true, "headers": true, "null_header_values": true, "duplicate_headers": true, "null_key": true, "empty_key": true, "null_value": true, "empty_value": true, "timestamps": true, "max_value_bytes": 921600, "consume": {"timestamps": false}, "group": {"consumer_protocol": true, "rebalance_events": true}, "admin": ["describe_cluster", "create_topic", "delete_topic", "list_topics", "describe_topic", "create_partitions", "describe_configs", "alter_configs", "incremental_alter_configs", "list_offsets", "delete_records", "list_groups", "describe_group", "delete_group", "list_group_offsets", "alter_group_offsets", "delete_group_offsets", "describe_log_dirs", "describe_client_quotas", "alter_client_quotas", "describe_acls"]}
 JSON
 }
 

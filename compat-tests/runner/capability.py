@@ -26,6 +26,7 @@ ASSIGNORS = ("range", "roundrobin", "cooperative-sticky")
 GROUP = {
     "assignors": (),
     "static": False,  # it can be given a group.instance.id
+    "consumer_protocol": False,  # the assignor `uniform` selects the consumer protocol (KIP-848)
     "rebalance_events": False,  # it tells what it is assigned, and what it loses
     "reads_in_rebalance": True,  # a cooperative rebalance does not keep it from reading
     "mixed": True,  # it can be in one group with every other client

@@ -27,7 +27,7 @@ ATTEMPTS = 5
 
 
 def run(clients, bootstrap, quick, tally):
-    clients = [client for client in clients if client.group_claim]
+    clients = [client for client in clients if client.group_claim and client.group_claim["assignors"]]
     started = time.monotonic()
     print(f"groups: {', '.join(client.name for client in clients)}", flush=True)
     with ThreadPoolExecutor(JOBS) as pool:

@@ -38,6 +38,9 @@ public final class GroupMember implements ConsumerRebalanceListener {
         "roundrobin", RoundRobinAssignor.class,
         "cooperative-sticky", CooperativeStickyAssignor.class);
 
+    /** The server-side assignor, which selects the consumer protocol (KIP-848). */
+    private static final String UNIFORM = "uniform";
+
     private static final HexFormat HEX = HexFormat.of();
 
     private final KafkaConsumer<byte[], byte[]> consumer;
@@ -53,19 +56,25 @@ public final class GroupMember implements ConsumerRebalanceListener {
     }
 
     public static void main(String[] args) throws IOException {
-        if (args.length < 4 || args.length > 5 || !ASSIGNORS.containsKey(args[3])) {
-            System.err.println("usage: BOOTSTRAP TOPIC GROUP ASSIGNOR [INSTANCE_ID], ASSIGNOR of " + ASSIGNORS.keySet());
+        if (args.length < 4 || args.length > 5 || !(ASSIGNORS.containsKey(args[3]) || args[3].equals(UNIFORM))) {
+            System.err.println(
+                "usage: BOOTSTRAP TOPIC GROUP ASSIGNOR [INSTANCE_ID], ASSIGNOR of " + ASSIGNORS.keySet() + " or " + UNIFORM);
             System.exit(2);
         }
         Map<String, Object> config = new HashMap<>(Map.of(
             ConsumerConfig.BOOTSTRAP_SERVERS_CONFIG, args[0],
             ConsumerConfig.GROUP_ID_CONFIG, args[2],
-            ConsumerConfig.PARTITION_ASSIGNMENT_STRATEGY_CONFIG, List.of(ASSIGNORS.get(args[3])),
             ConsumerConfig.AUTO_OFFSET_RESET_CONFIG, "earliest",
             ConsumerConfig.ENABLE_AUTO_COMMIT_CONFIG, false,
-            ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG, 6_000,
-            ConsumerConfig.HEARTBEAT_INTERVAL_MS_CONFIG, 500,
             ConsumerConfig.MAX_POLL_INTERVAL_MS_CONFIG, 15_000));
+        if (args[3].equals(UNIFORM)) {
+            config.put(ConsumerConfig.GROUP_PROTOCOL_CONFIG, "consumer");
+            config.put(ConsumerConfig.GROUP_REMOTE_ASSIGNOR_CONFIG, UNIFORM);
+        } else {
+            config.put(ConsumerConfig.PARTITION_ASSIGNMENT_STRATEGY_CONFIG, List.of(ASSIGNORS.get(args[3])));
+            config.put(ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG, 6_000);
+            config.put(ConsumerConfig.HEARTBEAT_INTERVAL_MS_CONFIG, 500);
+        }
         if (args.length == 5) {
             config.put(ConsumerConfig.GROUP_INSTANCE_ID_CONFIG, args[4]);
         }
