@@ -22,11 +22,11 @@ class Node:
     """A gateway that can be started again at the same address."""
 
     def __init__(self, arguments, log):
-        self.arguments, self.log = arguments, log
+        self.binary, self.arguments, self.log = BINARY, arguments, log
         self.addresses = (free_address(), free_address())
 
     def start(self):
-        self.gateway = Gateway(BINARY, self.arguments, self.log, self.addresses).__enter__()
+        self.gateway = Gateway(self.binary, self.arguments, self.log, self.addresses).__enter__()
 
     def stop(self):
         self.gateway.__exit__()

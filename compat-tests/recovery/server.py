@@ -24,6 +24,11 @@ def wait_for(description, condition):
         time.sleep(0.05)
 
 
+def is_running(process):
+    state = subprocess.run(["ps", "-o", "state=", "-p", str(process)], capture_output=True, text=True, check=False).stdout
+    return state.strip() not in ("", "Z")
+
+
 def bin_directory():
     initdb = shutil.which("initdb") or max(Path("/usr/lib/postgresql").glob("*/bin/initdb"))
     return Path(initdb).resolve().parent
@@ -85,6 +90,24 @@ class Postgres:
         self.stop("immediate")
         self.start()
 
+    def kill(self):
+        """Sends SIGKILL to every process of the server and waits until they have ended."""
+        processes = self._suspend()
+        for process in processes:
+            os.kill(process, signal.SIGKILL)
+        wait_for("PostgreSQL to end", lambda: not any(map(is_running, processes)))
+        # PostgreSQL would mistake a postmaster that has not been reaped yet for a running server.
+        (self.data / "postmaster.pid").unlink()
+
+    def _suspend(self):
+        """Sends SIGSTOP to every process of the server and returns their IDs, the postmaster's last."""
+        postmaster = (self.data / "postmaster.pid").read_text().split()[0]
+        os.kill(int(postmaster), signal.SIGSTOP)
+        children = [int(child) for child in subprocess.check_output(["pgrep", "-P", postmaster]).split()]
+        for child in children:
+            os.kill(child, signal.SIGSTOP)
+        return [*children, int(postmaster)]
+
     def restart_sequences(self, database="app"):
         for (name,) in self.sql("SELECT sequencename FROM pg_sequences WHERE schemaname = 'queue'", database=database):
             self.sql(f"ALTER SEQUENCE queue.{name} RESTART", database=database)
@@ -101,16 +124,12 @@ class Postgres:
 
     def disk_snapshot(self):
         """A crash-consistent copy, taken while every process of the server is stopped."""
-        postmaster = (self.data / "postmaster.pid").read_text().split()[0]
-        os.kill(int(postmaster), signal.SIGSTOP)
-        children = subprocess.check_output(["pgrep", "-P", postmaster]).split()
+        processes = self._suspend()
         try:
-            for child in children:
-                os.kill(int(child), signal.SIGSTOP)
             self.run("cp", "-a", self.data, self.copy)
         finally:
-            for process in [*children, postmaster]:
-                os.kill(int(process), signal.SIGCONT)
+            for process in processes:
+                os.kill(process, signal.SIGCONT)
         (self.copy / "postmaster.pid").unlink()
         return self._switch_to_copy
 

@@ -31,6 +31,9 @@ class Client:
 
     def build(self):
         self.fetch()
+        self.read_capabilities()
+
+    def read_capabilities(self):
         text = b"".join(self.lines(["capabilities"], "capabilities"))
         try:
             self.capabilities = json.loads(text)

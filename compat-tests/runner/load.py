@@ -12,10 +12,10 @@ PAUSE = 0.02
 class Load:
     """In `with`. `sent` is {partition: [value in hexadecimal, by offset]} of what is acknowledged."""
 
-    def __init__(self, bootstrap, topic, partitions):
+    def __init__(self, bootstrap, topic, partitions, connect=Server):
         self.topic, self.sent = topic, {partition: [] for partition in range(partitions)}
         self.error = None
-        self._server = Server(bootstrap)
+        self._server = connect(bootstrap)
         self._sending = threading.Lock()
         self._stop, self._thread = threading.Event(), None
 

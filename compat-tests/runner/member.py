@@ -7,7 +7,7 @@ import subprocess
 
 class Member:
     def __init__(self, client, name, bootstrap, topic, group, assignor, instance_id=None):
-        self.client, self.name = client, name
+        self.client, self.name, self.assignor = client, name, assignor
         self.claim = client.group_claim
         self.log = client.logs / f"{name}.log"
         arguments = [bootstrap, topic, group, assignor, *([instance_id] if instance_id else [])]

@@ -29,7 +29,9 @@ _run_id = f"{time.time_ns() // 1_000_000:x}"
 class Scenario:
     """In `with`: members may be added, and the load runs. `finish` ends it and returns the faults."""
 
-    def __init__(self, bootstrap, assignor, partitions):
+    def __init__(self, bootstrap, assignor, partitions, connect=Server):
+        """`connect` creates the runner's own connections from `bootstrap`."""
+        self.connect = connect
         self.bootstrap, self.assignor, self.partitions = bootstrap, assignor, partitions
         self.group = self.topic = f"groups-{_run_id}-{next(_ids)}"
         self.faults = []
@@ -38,9 +40,9 @@ class Scenario:
 
     def __enter__(self):
         with contextlib.ExitStack() as stack:
-            self.server = stack.enter_context(Server(self.bootstrap))
+            self.server = stack.enter_context(self.connect(self.bootstrap))
             self.server.create_topic(self.topic, self.partitions)
-            self.load = stack.enter_context(Load(self.bootstrap, self.topic, self.partitions))
+            self.load = stack.enter_context(Load(self.bootstrap, self.topic, self.partitions, self.connect))
             self.watch = stack.enter_context(Watch())
             stack.enter_context(self._observer())
             # Some clients end when they do not find the topic at once.
@@ -65,7 +67,7 @@ class Scenario:
 
         def look():
             try:
-                with Server(self.bootstrap) as server:
+                with self.connect(self.bootstrap) as server:
                     while not ending.wait(LOOK):
                         offsets = server.committed(self.group, self.topic, self.partitions)
                         self.watch.note(None, "seen", offsets=offsets)
@@ -82,9 +84,9 @@ class Scenario:
 
     # Members.
 
-    def start(self, client, instance_id=None):
+    def start(self, client, instance_id=None, assignor=None):
         name = f"{self.group}-{next(self._numbers)}-{client.name}"
-        member = Member(client, name, self.bootstrap, self.topic, self.group, self.assignor, instance_id)
+        member = Member(client, name, self.bootstrap, self.topic, self.group, assignor or self.assignor, instance_id)
         self.watch.add(member)
         return member
 

@@ -3,7 +3,6 @@
 import base64
 import random
 import struct
-import subprocess
 import sys
 from pathlib import Path
 
@@ -12,10 +11,10 @@ import fixture
 from confluent_kafka.admin import AclBinding, AdminClient
 from deployment import PASSWORD, TIMEOUT, TIMESTAMP, USER, Deployment, equal, eventually
 from observe import BROKER, observe
+from release import build
 from runner.gateway import dev_gateway, set_password
 from sides import KafkaProducer, Queue
 
-ROOT = Path(__file__).resolve().parents[2]
 RECORDS = [
     (b"key", b"value", [("a", b"1"), ("a", b"\xff"), ("null", None)]),
     (None, b"no key", []),
@@ -23,14 +22,6 @@ RECORDS = [
     (b"\x00\xff", None, []),
     ("größe".encode(), random.Random(0).randbytes(256) * 40, []),
 ]
-
-
-def build(release, work):
-    source = work / release
-    source.mkdir(exist_ok=True)
-    subprocess.run(["tar", "-x", "-C", source], input=subprocess.check_output(["git", "archive", release], cwd=ROOT), check=True)
-    subprocess.run(["cargo", "build", "--locked", "--bin", "pgqueue-gateway", "--target-dir", "target"], cwd=source, check=True)
-    return source / "target/debug/pgqueue-gateway"
 
 
 def create(old, name, storage="rows", partitions=1, **configs):
@@ -157,7 +148,7 @@ def generate(old, binary, work):
 
 
 def main(work, release, binary=None):
-    binary = binary or build(release, work)
+    binary = binary or build(release, work / release)
     with dev_gateway(binary, work / "dev.log") as (_, url):
         for profile in fixture.PROFILES:
             generate(Deployment(url, release, profile), binary, work)
