@@ -6,6 +6,7 @@
 mod address;
 pub(crate) mod configs;
 mod connection;
+pub(crate) mod group_description;
 pub(crate) mod groups;
 pub(crate) mod librdkafka;
 pub(crate) mod metadata;

@@ -1,15 +1,14 @@
-//! Group coordinators, committed offsets and the consumer protocol's assignment format.
+//! Group coordinators, group listings and committed offsets.
 
 use std::collections::BTreeMap;
 
-use bytes::{Buf, Bytes};
 use kafka_protocol::{
     messages::{
-        ConsumerProtocolAssignment, FindCoordinatorRequest, ListGroupsRequest, OffsetCommitRequest, OffsetFetchRequest,
+        FindCoordinatorRequest, ListGroupsRequest, OffsetCommitRequest, OffsetFetchRequest,
         list_groups_response::ListedGroup,
         offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic},
     },
-    protocol::{Decodable, Request},
+    protocol::Request,
 };
 
 use super::{
@@ -18,7 +17,7 @@ use super::{
     offsets::Offsets,
     text,
 };
-use crate::error::{Error, Result, check, check_message};
+use crate::error::{Result, check, check_message};
 
 #[derive(Clone, Copy)]
 pub(crate) struct Committed {
@@ -97,18 +96,4 @@ impl Client {
             response.topics.iter().flat_map(|topic| &topic.partitions).try_for_each(|entry| check(entry.error_code))
         })
     }
-}
-
-/// The sorted partitions of a member's assignment. Later versions only append fields, so version 0 reads all of them.
-pub(crate) fn decode_assignment(mut bytes: Bytes) -> Result<Vec<TopicPartition>> {
-    if bytes.try_get_i16().is_err() {
-        return Ok(Vec::new());
-    }
-    let topics = ConsumerProtocolAssignment::decode(&mut bytes, 0)
-        .map_err(|error| Error::Invalid(format!("malformed group member metadata: {error}")))?
-        .assigned_partitions;
-    let mut partitions: Vec<_> =
-        topics.iter().flat_map(|t| t.partitions.iter().map(|index| TopicPartition::new(&t.topic, *index))).collect();
-    partitions.sort();
-    Ok(partitions)
 }

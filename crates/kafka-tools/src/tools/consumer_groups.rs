@@ -10,6 +10,8 @@ mod timestamps;
 
 use std::{process::ExitCode, time::Duration};
 
+use regex::Regex;
+
 use super::shared::{BOOTSTRAP_SERVER, COMMAND_CONFIG, Tool, admin_client};
 use crate::{
     args::{Args, Flag, Kind},
@@ -49,7 +51,7 @@ const FLAGS: &[Flag] = &[
     Flag("execute", Kind::Switch, "Commit the new offsets."),
     Flag("export", Kind::Switch, "Print the new offsets as CSV."),
     Flag("timeout", Kind::Value, "Time limit of each request and its retries, in milliseconds. Default: 30000."),
-    Flag("validate-regex", Kind::Unsupported, "it applies only to the consumer group protocol of KIP-848"),
+    Flag("validate-regex", Kind::Value, "Check the syntax of a regular expression for a subscription."),
 ];
 
 const STATES: &[&str] =
@@ -58,6 +60,10 @@ const STATES: &[&str] =
 /// As in Kafka, only invalid options produce a nonzero exit code.
 fn run(args: &Args) -> Result<ExitCode> {
     let action = validate(args)?;
+    if let Some(pattern) = args.value("validate-regex") {
+        validate_regex(pattern);
+        return Ok(ExitCode::SUCCESS);
+    }
     let timeout = Duration::from_millis(args.number::<u32>("timeout")?.unwrap_or(30_000).into());
     let mut client = admin_client(args)?;
     client.api_timeout = timeout;
@@ -78,8 +84,10 @@ fn run(args: &Args) -> Result<ExitCode> {
 
 /// Returns the action.
 fn validate(args: &Args) -> Result<&'static str> {
-    let action = args.exactly_one(&["list", "describe", "delete", "reset-offsets", "delete-offsets"])?;
+    let action =
+        args.exactly_one(&["list", "describe", "delete", "reset-offsets", "delete-offsets", "validate-regex"])?;
     match action {
+        "validate-regex" => {}
         "list" => drop(args.at_most_one(&["list", "group"])?),
         "delete-offsets" if args.values("group").len() != 1 || !args.has("topic") => {
             return Err(Error::Usage("--delete-offsets requires one --group and at least one --topic".to_owned()));
@@ -95,6 +103,18 @@ fn validate(args: &Args) -> Result<&'static str> {
         }
     }
     Ok(action)
+}
+
+fn validate_regex(pattern: &str) {
+    match Regex::new(pattern) {
+        Ok(_) => outln!("The regular expression `{pattern}` is valid."),
+        Err(error) => {
+            // The reason follows a copy of the pattern that marks the position.
+            let message = error.to_string();
+            let reason = message.rsplit_once("\nerror: ").map_or(message.as_str(), |(_, reason)| reason);
+            outln!("The regular expression `{pattern}` is invalid: {}.", reason.trim_end_matches('.'));
+        }
+    }
 }
 
 fn list(client: &mut Client, args: &Args) -> Result<()> {

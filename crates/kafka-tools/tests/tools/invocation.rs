@@ -30,6 +30,7 @@ async fn an_unsupported_option_or_property_is_named() {
     let tools = Tools(listener.local_addr().unwrap().to_string());
     let producer = "kafka-console-producer --topic t --command-property";
     let consumer = "kafka-console-consumer --topic t --command-property";
+    let upgraded = format!("{consumer} group.protocol=consumer --command-property");
     let sasl = format!("{producer} security.protocol=SASL_PLAINTEXT --command-property");
     let tls = format!("{producer} security.protocol=SSL --command-property");
     for (command, argument, expected) in [
@@ -52,7 +53,9 @@ async fn an_unsupported_option_or_property_is_named() {
         (producer, "transactional.id=x", "transactional.id=x is not supported"),
         (producer, "max.block.ms=-1", "'-1' is not a valid number for max.block.ms"),
         (producer, "security.protocol=TLS", "security.protocol=TLS is not supported"),
-        (consumer, "group.protocol=consumer", "group.protocol=consumer is not supported"),
+        (consumer, "group.protocol=share", "group.protocol=share is not supported"),
+        (consumer, "group.remote.assignor=range", "group.remote.assignor cannot be set when group.protocol=classic"),
+        (&upgraded, "session.timeout.ms=9000", "session.timeout.ms cannot be set when group.protocol=consumer"),
         (consumer, "partition.assignment.strategy=a.B", "partition.assignment.strategy=a.B is not supported"),
         (&sasl, "client.id=x", "sasl.mechanism defaults to GSSAPI"),
         (&sasl, "sasl.mechanism=OAUTHBEARER", "sasl.mechanism=OAUTHBEARER is not supported"),

@@ -6,12 +6,15 @@ use rdkafka::Offset;
 
 use crate::{
     client::{Client, Properties, librdkafka::Config, millis},
-    error::Result,
+    error::{Error, Result},
     output::join,
 };
 
 /// New topics and partitions are discovered within this time.
 const METADATA_MAX_AGE: Duration = Duration::from_secs(5);
+
+const CLASSIC_ONLY: &[&str] = &["partition.assignment.strategy", "heartbeat.interval.ms", "session.timeout.ms"];
+const CONSUMER_ONLY: &[&str] = &["group.remote.assignor"];
 
 pub(super) fn translate(client: &Client, properties: &Properties) -> Result<Config> {
     let mut config = Config::new(client, properties)?;
@@ -58,17 +61,32 @@ pub(super) fn metadata_max_age(properties: &Properties) -> Result<Duration> {
     Ok(properties.duration("metadata.max.age.ms", 300_000)?.min(METADATA_MAX_AGE))
 }
 
+/// Whether the group uses the consumer protocol (KIP-848) instead of the classic protocol.
+pub(super) fn uses_consumer_protocol(properties: &Properties) -> Result<bool> {
+    Ok(properties.choice("group.protocol", &["classic", "consumer"])? == "consumer")
+}
+
+/// As in Kafka's `ConsumerConfig`, the properties of the other protocol are errors.
 fn set_group(config: &mut Config, properties: &Properties) -> Result<()> {
-    config.set("group.protocol", properties.choice("group.protocol", &["classic"])?);
-    for key in ["group.id", "group.instance.id"] {
+    let is_consumer = uses_consumer_protocol(properties)?;
+    let (protocol, excluded) = if is_consumer { ("consumer", CLASSIC_ONLY) } else { ("classic", CONSUMER_ONLY) };
+    if let Some(key) = excluded.iter().find(|key| properties.get(key).is_some()) {
+        return Err(Error::Invalid(format!("{key} cannot be set when group.protocol={protocol}")));
+    }
+    config.set("group.protocol", protocol);
+    for key in ["group.id", "group.instance.id", "group.remote.assignor"] {
         if let Some(value) = properties.get(key) {
             config.set(key, value);
         }
     }
+    let poll_interval = properties.number("max.poll.interval.ms", 300_000)?;
+    if is_consumer {
+        config.set_within("max.poll.interval.ms", poll_interval, 1..=86_400_000);
+        return Ok(());
+    }
     config.set("partition.assignment.strategy", assignors(properties)?);
     let session_timeout = properties.number("session.timeout.ms", 45_000_u64)?.clamp(1, 3_600_000);
     config.set("session.timeout.ms", session_timeout);
-    let poll_interval = properties.number("max.poll.interval.ms", 300_000)?;
     config.set_within("max.poll.interval.ms", poll_interval, session_timeout..=86_400_000);
     config.set_within("heartbeat.interval.ms", properties.number("heartbeat.interval.ms", 3000)?, 1..=3_600_000);
     Ok(())

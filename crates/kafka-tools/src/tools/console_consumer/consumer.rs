@@ -52,6 +52,7 @@ pub(super) struct Consumer {
     config: Config,
     subscription: Subscription,
     reset: Option<Offset>,
+    is_incremental: bool,
     auto_create: bool,
     include_internal: bool,
     metadata_max_age: Duration,
@@ -81,6 +82,7 @@ impl Consumer {
             config,
             subscription,
             reset: config::reset_offset(properties)?,
+            is_incremental: config::uses_consumer_protocol(properties)?,
             auto_create: properties.boolean("allow.auto.create.topics", true)?,
             include_internal: !properties.boolean("exclude.internal.topics", true)?,
             metadata_max_age: config::metadata_max_age(properties)?,
@@ -161,7 +163,8 @@ impl Consumer {
             Some(session) => session,
             empty => {
                 let (sender, events) = mpsc::channel();
-                let context = Context { events: sender, positions: Mutex::new(Positions::new(self.reset)) };
+                let positions = Mutex::new(Positions::new(self.reset, self.is_incremental));
+                let context = Context { events: sender, positions };
                 let consumer = self.config.create(&self.client, context)?;
                 empty.insert(Session { consumer, events, topics: Vec::new(), topics_expire: Instant::now() })
             }

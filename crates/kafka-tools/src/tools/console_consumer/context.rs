@@ -34,12 +34,11 @@ impl ClientContext for Context {
 }
 
 impl ConsumerContext for Context {
-    /// The supported assignors are eager, so every rebalance replaces the whole assignment.
     fn rebalance(&self, consumer: &BaseConsumer<Self>, kind: RDKafkaRespErr, partitions: &mut TopicPartitionList) {
         let mut positions = self.positions.lock().unwrap_or_else(PoisonError::into_inner);
         let outcome = match kind {
             RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS => positions.assign(consumer, partitions),
-            _ => positions.revoke(consumer),
+            _ => positions.revoke(consumer, partitions),
         };
         if let Err(error) = outcome {
             let _ = self.events.send(Event::Warning(format!("cannot apply the group's new assignment: {error}")));

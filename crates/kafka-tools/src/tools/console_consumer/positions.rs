@@ -20,13 +20,16 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) struct Positions {
     /// The start of a partition without a committed offset. `None` for `auto.offset.reset=none`.
     reset: Option<Offset>,
-    /// The last known positions of the current assignment or, during a rebalance, of the previous one.
+    /// With the consumer protocol, a rebalance names only the partitions that move. The supported classic assignors are
+    /// eager and replace the whole assignment.
+    is_incremental: bool,
+    /// The last known positions of the current eager assignment or, during a rebalance, of the previous one.
     known: Offsets,
 }
 
 impl Positions {
-    pub(super) fn new(reset: Option<Offset>) -> Positions {
-        Positions { reset, known: Offsets::new() }
+    pub(super) fn new(reset: Option<Offset>, is_incremental: bool) -> Positions {
+        Positions { reset, is_incremental, known: Offsets::new() }
     }
 
     /// If a query fails, librdkafka finds the start offsets itself, with retries.
@@ -36,12 +39,25 @@ impl Positions {
         partitions: &TopicPartitionList,
     ) -> KafkaResult<()> {
         let starts = self.start_offsets(consumer, partitions);
-        consumer.assign(starts.as_ref().unwrap_or(partitions))?;
-        self.known = starts.as_ref().map(valid_offsets).unwrap_or_default();
-        store(consumer, &self.known)
+        let offsets = starts.as_ref().map(valid_offsets).unwrap_or_default();
+        let partitions = starts.as_ref().unwrap_or(partitions);
+        if self.is_incremental {
+            consumer.incremental_assign(partitions)?;
+        } else {
+            consumer.assign(partitions)?;
+            self.known.clone_from(&offsets);
+        }
+        store(consumer, &offsets)
     }
 
-    pub(super) fn revoke<C: ConsumerContext>(&mut self, consumer: &BaseConsumer<C>) -> KafkaResult<()> {
+    pub(super) fn revoke<C: ConsumerContext>(
+        &mut self,
+        consumer: &BaseConsumer<C>,
+        partitions: &TopicPartitionList,
+    ) -> KafkaResult<()> {
+        if self.is_incremental {
+            return consumer.incremental_unassign(partitions);
+        }
         self.known.extend(consumer.position().iter().flat_map(valid_offsets));
         consumer.unassign()
     }

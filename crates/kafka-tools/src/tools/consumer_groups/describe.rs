@@ -2,8 +2,6 @@
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
-use kafka_protocol::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
-
 use super::{
     group,
     table::{
@@ -16,7 +14,7 @@ use crate::{
     args::Args,
     client::{
         Client,
-        groups::decode_assignment,
+        group_description::{Group, Member},
         metadata::{TopicPartition, by_topic},
         offsets::LATEST,
     },
@@ -27,8 +25,8 @@ use crate::{
 pub(super) fn print(client: &mut Client, args: &Args) -> Result<()> {
     let verbose = args.has("verbose");
     for id in group::selected(client, args)? {
-        let group = group::describe(client, &id)?;
-        match group.group_state.as_str() {
+        let group = client.describe_group(&id)?;
+        match group.state.as_str() {
             "Dead" => {
                 outln!("\nError: Consumer group '{id}' does not exist.");
                 continue;
@@ -38,7 +36,7 @@ pub(super) fn print(client: &mut Client, args: &Args) -> Result<()> {
             _ => errln!("\nWarning: Consumer group '{id}' is rebalancing."),
         }
         if args.has("members") {
-            print_members(&group, verbose)?;
+            print_members(&group, verbose);
         } else if args.has("state") {
             print_state(client, &group, verbose)?;
         } else {
@@ -49,30 +47,30 @@ pub(super) fn print(client: &mut Client, args: &Args) -> Result<()> {
 }
 
 /// The assigned partitions, starting with the member that has the most, followed by the unassigned partitions.
-fn print_offsets(client: &mut Client, group: &DescribedGroup, verbose: bool) -> Result<()> {
-    let committed = client.committed_offsets(&group.group_id)?;
-    let mut members = assignments(group)?;
-    members.sort_by_key(|(_, partitions)| Reverse(partitions.len()));
+fn print_offsets(client: &mut Client, group: &Group, verbose: bool) -> Result<()> {
+    let committed = client.committed_offsets(&group.id)?;
+    let mut members: Vec<_> = group.members.iter().collect();
+    members.sort_by_key(|member| Reverse(member.assignment.len()));
     let mut owners: Vec<_> =
-        members.iter().flat_map(|(member, partitions)| partitions.iter().map(|p| (p, Some(*member)))).collect();
+        members.iter().flat_map(|member| member.assignment.iter().map(|p| (p, Some(*member)))).collect();
     let assigned: BTreeSet<_> = owners.iter().map(|(partition, _)| *partition).collect();
     owners
         .extend(committed.keys().filter(|partition| !assigned.contains(partition)).map(|partition| (partition, None)));
     let partitions: Vec<_> = owners.iter().map(|(partition, _)| (*partition).clone()).collect();
     let ends = client.list_each_offset(&partitions, LATEST)?;
-    let row = |(partition, member): (&TopicPartition, Option<&DescribedGroupMember>)| {
+    let row = |(partition, member): (&TopicPartition, Option<&Member>)| {
         let current = committed.get(partition);
         let end = ends.get(partition).and_then(|end| end.clone().ok());
         [
-            group.group_id.to_string(),
+            group.id.clone(),
             partition.topic.clone(),
             partition.partition.to_string(),
             or_dash(current.map(|current| current.leader_epoch).filter(|epoch| *epoch >= 0)),
             or_dash(current.map(|current| current.offset)),
             or_dash(end),
             or_dash(end.zip(current).map(|(end, current)| end.saturating_sub(current.offset))),
-            or_dash(member.map(|member| &member.member_id)),
-            or_dash(member.map(|member| &member.client_host)),
+            or_dash(member.map(|member| &member.id)),
+            or_dash(member.map(|member| &member.host)),
             or_dash(member.map(|member| &member.client_id)),
         ]
     };
@@ -94,29 +92,29 @@ fn print_offsets(client: &mut Client, group: &DescribedGroup, verbose: bool) -> 
     Ok(())
 }
 
-/// Epochs and target assignments exist only in the consumer group protocol of KIP-848.
-fn print_members(group: &DescribedGroup, verbose: bool) -> Result<()> {
-    let row = |(member, partitions): (&DescribedGroupMember, Vec<TopicPartition>)| {
-        let topics = by_topic(partitions.iter().map(|partition| (partition, partition.partition)));
-        let assignment = join(topics.iter().map(|(topic, indexes)| format!("{topic}:{}", join(indexes, ","))), ";");
+fn print_members(group: &Group, verbose: bool) {
+    let row = |member: &Member| {
         [
-            group.group_id.to_string(),
-            member.member_id.to_string(),
-            member.group_instance_id.as_deref().unwrap_or_default().to_owned(),
-            member.client_host.to_string(),
-            member.client_id.to_string(),
-            partitions.len().to_string(),
-            "-".to_owned(),
-            or_dash(Some(assignment)),
-            "-".to_owned(),
-            "-".to_owned(),
+            group.id.clone(),
+            member.id.clone(),
+            member.instance_id.clone().unwrap_or_default(),
+            member.host.clone(),
+            member.client_id.clone(),
+            member.assignment.len().to_string(),
+            or_dash(member.epoch),
+            format_assignment(&member.assignment),
+            or_dash(group.target_epoch),
+            format_assignment(&member.target_assignment),
+            or_dash(member.is_upgraded),
             String::new(),
         ]
     };
+    let has_member = |is_upgraded| group.members.iter().any(|member| member.is_upgraded == Some(is_upgraded));
+    let is_migrating = has_member(true) && has_member(false);
     let columns = [
         Fitted("GROUP", 15),
         Fitted("CONSUMER-ID", 15),
-        Fitted("GROUP-INSTANCE-ID", 17).when(group.members.iter().any(|member| member.group_instance_id.is_some())),
+        Fitted("GROUP-INSTANCE-ID", 17).when(group.members.iter().any(|member| member.instance_id.is_some())),
         Fitted("HOST", 15),
         Fitted("CLIENT-ID", 15),
         Fixed("#PARTITIONS", 15),
@@ -124,22 +122,27 @@ fn print_members(group: &DescribedGroup, verbose: bool) -> Result<()> {
         Fitted("CURRENT-ASSIGNMENT", 20).when(verbose),
         Fixed("TARGET-EPOCH", 15).when(verbose),
         Fitted("TARGET-ASSIGNMENT", 20).when(verbose),
+        Fixed("UPGRADED", 0).when(verbose && is_migrating),
         // Kafka ends these lines with a space.
         Fixed("", 0).when(!verbose),
     ];
-    outln!("\n{}", table::format(columns, &assignments(group)?.into_iter().map(row).collect::<Vec<_>>()));
-    Ok(())
+    outln!("\n{}", table::format(columns, &group.members.iter().map(row).collect::<Vec<_>>()));
 }
 
-fn print_state(client: &mut Client, group: &DescribedGroup, verbose: bool) -> Result<()> {
-    let (id, address) = client.retry(|client| client.coordinator(&group.group_id))?;
+fn format_assignment(partitions: &[TopicPartition]) -> String {
+    let topics = by_topic(partitions.iter().map(|partition| (partition, partition.partition)));
+    or_dash(Some(join(topics.iter().map(|(topic, indexes)| format!("{topic}:{}", join(indexes, ","))), ";")))
+}
+
+fn print_state(client: &mut Client, group: &Group, verbose: bool) -> Result<()> {
+    let (id, address) = client.retry(|client| client.coordinator(&group.id))?;
     let row = [
-        group.group_id.to_string(),
+        group.id.clone(),
         format!("{address}  ({id})"),
-        or_dash(Some(&group.protocol_data)),
-        group.group_state.to_string(),
-        "-".to_owned(),
-        "-".to_owned(),
+        or_dash(Some(&group.assignor)),
+        group.state.clone(),
+        or_dash(group.epoch),
+        or_dash(group.target_epoch),
         group.members.len().to_string(),
     ];
     let columns = [
@@ -153,8 +156,4 @@ fn print_state(client: &mut Client, group: &DescribedGroup, verbose: bool) -> Re
     ];
     outln!("\n{}", table::format(columns, &[row]));
     Ok(())
-}
-
-fn assignments(group: &DescribedGroup) -> Result<Vec<(&DescribedGroupMember, Vec<TopicPartition>)>> {
-    group.members.iter().map(|member| Ok((member, decode_assignment(member.member_assignment.clone())?))).collect()
 }

@@ -2,28 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kafka_protocol::messages::{
-    DescribeGroupsRequest, describe_groups_response::DescribedGroup, list_groups_response::ListedGroup,
-};
+use kafka_protocol::messages::list_groups_response::ListedGroup;
 
 use crate::{
     args::Args,
     client::{
         Client,
+        group_description::is_consumer_protocol_type,
         metadata::{TopicPartition, Topics},
-        text,
     },
-    error::{Error, Result, check_message, single},
+    error::{Error, Result},
 };
-
-/// A group that only stores offsets has no protocol type. Other types belong to Kafka Connect and similar systems.
-fn is_consumer_protocol(protocol_type: &str) -> bool {
-    matches!(protocol_type, "" | "consumer")
-}
 
 pub(super) fn list(client: &mut Client) -> Result<BTreeMap<String, ListedGroup>> {
     let mut groups = client.list_groups()?;
-    groups.retain(|_, group| is_consumer_protocol(&group.protocol_type));
+    groups.retain(|_, group| is_consumer_protocol_type(&group.protocol_type));
     Ok(groups)
 }
 
@@ -32,18 +25,6 @@ pub(super) fn selected(client: &mut Client, args: &Args) -> Result<BTreeSet<Stri
         return Ok(list(client)?.into_keys().collect());
     }
     Ok(args.values("group").into_iter().map(str::to_owned).collect())
-}
-
-pub(super) fn describe(client: &mut Client, id: &str) -> Result<DescribedGroup> {
-    let request = DescribeGroupsRequest::default().with_groups(vec![text(id)]);
-    let group = client.retry(|client| {
-        let group = single(client.call_coordinator(id, &request)?.groups)?;
-        check_message(group.error_code, &group.error_message).map(|()| group)
-    })?;
-    if !is_consumer_protocol(&group.protocol_type) {
-        return Err(Error::Invalid(format!("{id} is not a consumer group: its protocol is {}", group.protocol_type)));
-    }
-    Ok(group)
 }
 
 /// The partitions of a `--topic` value: `TOPIC` or `TOPIC:0,1`.

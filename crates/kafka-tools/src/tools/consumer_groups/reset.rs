@@ -74,9 +74,9 @@ fn target(args: &Args, only_group: Option<&str>) -> Result<Target> {
 
 /// A group that does not exist is created by the commit.
 fn is_inactive(client: &mut Client, id: &str) -> Result<bool> {
-    let state = match group::describe(client, id) {
+    let state = match client.describe_group(id) {
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => return Ok(true),
-        group => group?.group_state,
+        group => group?.state,
     };
     let is_inactive = matches!(state.as_str(), "Empty" | "Dead");
     if !is_inactive {
