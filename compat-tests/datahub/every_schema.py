@@ -65,7 +65,8 @@ def serve(binary, context, profile, log):
         ["serve", "--database-url", context.database_url, "--schema", context.schema,
          "--table-prefix", context.prefix, "--schema-profile", profile,
          # Groups have no other members to wait for.
-         "--group-initial-rebalance-delay-ms", "0"],
+         "--group-initial-rebalance-delay-ms", "0",
+         "--group-consumer-min-session-timeout-ms", "6000", "--group-consumer-min-heartbeat-interval-ms", "1000"],
         log,
     )
 

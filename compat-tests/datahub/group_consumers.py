@@ -2,7 +2,7 @@
 
 As a program it is one of them, in a process that can be killed:
 
-    group_consumers.py kafka|pgqueue DATABASE_URL SCHEMA PREFIX BOOTSTRAP TOPIC GROUP
+    group_consumers.py classic|consumer|pgqueue DATABASE_URL SCHEMA PREFIX BOOTSTRAP TOPIC GROUP
 
 It prints a line `PARTITION SEQ` for each record that it has begun with, and commits nothing.
 """
@@ -78,19 +78,21 @@ class GroupConsumer(threading.Thread):
 class KafkaMember(GroupConsumer):
     kind = "kafka"
 
-    def __init__(self, context, topic, group, session=45):
+    def __init__(self, context, topic, group, session=45, protocol="classic"):
         super().__init__(context, topic, group)
         #: {partition: since when it is this member's}
         self.partitions = {}
+        # With the consumer protocol, the server sets these.
+        timeouts = {"session.timeout.ms": session * 1000, "heartbeat.interval.ms": 1000} if protocol == "classic" else {}
         self.consumer = Consumer(
             {
                 "bootstrap.servers": context.bootstrap,
                 "group.id": group,
                 "enable.auto.commit": False,
                 "auto.offset.reset": "earliest",
-                "session.timeout.ms": session * 1000,
-                "heartbeat.interval.ms": 1000,
+                "group.protocol": protocol,
                 "topic.metadata.refresh.interval.ms": 1000,
+                **timeouts,
             }
         )
 
@@ -121,10 +123,11 @@ class KafkaMember(GroupConsumer):
         return True
 
     def _assigned(self, _, partitions):
-        self.partitions = {partition.partition: time.monotonic() for partition in partitions}
+        self.partitions = {**self.partitions, **{partition.partition: time.monotonic() for partition in partitions}}
 
     def _revoked(self, _, partitions):
-        self.partitions = {}
+        revoked = {partition.partition for partition in partitions}
+        self.partitions = {partition: since for partition, since in self.partitions.items() if partition not in revoked}
 
 
 class PgQueueWorker(GroupConsumer):
@@ -167,8 +170,8 @@ def say(records, _):
 
 def main(kind, database_url, schema, prefix, bootstrap, topic, group):
     context = Context(database_url, schema, prefix, bootstrap)
-    if kind == "kafka":
-        consumer = KafkaMember(context, topic, group, SESSION)
+    if kind != "pgqueue":
+        consumer = KafkaMember(context, topic, group, SESSION, kind)
     else:
         consumer = PgQueueWorker(context, topic, group, visible_after=float(VISIBLE))
     consumer.process = say

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, TopicPartition
-from confluent_kafka.admin import AdminClient
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 from group_consumers import SESSION, VISIBLE, KafkaMember, PgQueueWorker
 from harness import test
 from pgqueue_alone import KEYS
@@ -112,8 +112,18 @@ class Log:
             )
         )
 
-    def member(self):
-        return self._start(KafkaMember(self.context, self.topic, self.group))
+    def member(self, protocol="classic"):
+        return self._start(KafkaMember(self.context, self.topic, self.group, protocol=protocol))
+
+    def use_minimum(self, setting):
+        """Sets the group's `consumer.SETTING` to the broker's minimum, and returns that value in seconds."""
+        admin = AdminClient({"bootstrap.servers": self.context.bootstrap})
+        broker = ConfigResource("broker", str(min(admin.list_topics(timeout=PATIENCE).brokers)))
+        minimum = admin.describe_configs([broker])[broker].result(PATIENCE)[f"group.consumer.min.{setting}"].value
+        entry = ConfigEntry(f"consumer.{setting}", minimum, incremental_operation=AlterConfigOpType.SET)
+        group = ConfigResource("group", self.group, incremental_configs=[entry])
+        admin.incremental_alter_configs([group])[group].result(PATIENCE)
+        return int(minimum) / 1000
 
     def worker(self):
         return self._start(PgQueueWorker(self.context, self.topic, self.group))
@@ -179,10 +189,10 @@ def handed_over_in_turns_under_load(context):
 
 
 @test(kafka=True)
-def workers_get_nothing_of_what_a_member_owns(context):
+def workers_get_nothing_of_what_a_member_owns(context, protocol="classic"):
     """Neither what is there nor what arrives where all was read, whoever writes it, of any priority."""
     with Log(context, "owned") as log:
-        member = log.member()
+        member = log.member(protocol)
         wait(owns_everything(member), "the assignment", consumers=[member])
         workers = [log.worker(), log.worker()]
         with Queue(context, PARTITIONS) as queue:
@@ -201,6 +211,11 @@ def workers_get_nothing_of_what_a_member_owns(context):
         wait(lambda: log.offsets() == log.ends(), "workers go on", RUN_OUT * 0.8, workers)
         processed += finish(workers)
         assert not log.check(processed)
+
+
+@test(kafka=True)
+def workers_get_nothing_of_what_a_consumer_protocol_member_owns(context):
+    workers_get_nothing_of_what_a_member_owns(context, "consumer")
 
 
 @test(kafka=True)
@@ -274,10 +289,13 @@ def process(log, kind):
 
 
 @test(kafka=True)
-def workers_take_over_from_a_member_that_was_killed(context):
+def workers_take_over_from_a_member_that_was_killed(context, protocol="classic"):
     with Log(context, "killed-member") as log:
+        session, heartbeat = SESSION, 1
+        if protocol == "consumer":
+            heartbeat, session = map(log.use_minimum, ("heartbeat.interval.ms", "session.timeout.ms"))
         log.produce(30)
-        with process(log, "kafka") as (child, begun):
+        with process(log, protocol) as (child, begun):
             wait(lambda: begun, "the member")
             worker = log.worker()
             wait(lambda: worker.refused > 3, "the worker is kept off", consumers=[worker])
@@ -286,10 +304,15 @@ def workers_take_over_from_a_member_that_was_killed(context):
             killed = time.monotonic()
             wait(lambda: log.offsets() == log.ends(), "the worker", consumers=[worker])
             after = min(p.begin for p in worker.processed) - killed
-            # The member's last heartbeat was up to a second before it died.
-            assert after > SESSION - 2, f"{after} s"
-            print(f"  {after:.1f} s after kill -9, session timeout {SESSION} s")
+            # The member's last heartbeat was up to one interval before it died.
+            assert after > session - heartbeat - 1, f"{after} s"
+            print(f"  {after:.1f} s after kill -9, session timeout {session} s")
         assert not log.check(finish([worker]))
+
+
+@test(kafka=True)
+def workers_take_over_from_a_consumer_protocol_member_that_was_killed(context):
+    workers_take_over_from_a_member_that_was_killed(context, "consumer")
 
 
 @test(kafka=True)
