@@ -3,8 +3,11 @@
 #
 #   run.sh build             builds librdkafka and the tests, from the sources that rust-rdkafka pins
 #   run.sh suite BOOTSTRAP   runs the tests of tests.allow, ends with "N passed, N failed"
+#   run.sh test BINARY       the same, on a `BINARY dev` that it starts
 #   run.sh settings BINARY   starts `BINARY dev` with other options, runs the tests of settings.allow, ends in the same way
 #   run.sh try BOOTSTRAP TEST...   runs only these, whether they are allowed or not
+#
+# With TEST_CONSUMER_GROUP_PROTOCOL=consumer, the tests use the consumer group protocol (KIP-848).
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -38,10 +41,10 @@ build() {
 
 case "${1:-}" in
   build) build ;;
-  suite | try | settings)
+  suite | test | try | settings)
     [[ $# -ge 2 ]]
     export KAFKA_PATH=$work/kafka PYTHONPATH=$here/.. PYTHONDONTWRITEBYTECODE=1
-    exec "$here/suite.py" "$work" "${@:2}"
+    exec "$here/suite.py" "$work" "$@"
     ;;
-  *) echo "usage: run.sh build | suite BOOTSTRAP | settings BINARY | try BOOTSTRAP TEST..." >&2; exit 2 ;;
+  *) echo "usage: run.sh build | suite BOOTSTRAP | test BINARY | settings BINARY | try BOOTSTRAP TEST..." >&2; exit 2 ;;
 esac

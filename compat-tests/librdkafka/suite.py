@@ -15,13 +15,16 @@ from typing import NamedTuple
 
 from runner.gateway import Gateway, dev_gateway, free_address, set_password
 from runner.own_tests import allowed, unnamed
-from runner.tokens import AUDIENCE, Client, Issuer, token_server
+from runner.tokens import AUDIENCE, Client, Issuer, decoded, encoded, openssl, token_server
 
 HERE = Path(__file__).resolve().parent
 #: Most of them wait most of the time.
 AT_A_TIME = 6
 #: Before the names of those that measure how long something takes: they run after the others, one by one.
 ALONE = "alone "
+#: The group protocol that the tests' consumers use. A line of a list that starts with a protocol applies only to that protocol.
+PROTOCOLS = ("classic", "consumer")
+PROTOCOL = os.environ.get("TEST_CONSUMER_GROUP_PROTOCOL", "classic")
 #: The tests end themselves when they are overdue; this is for one that hangs. 0113 takes seven minutes.
 PATIENCE = 900
 #: They ask a server of this version for what it has, and leave out what Kafka 4 has no more.
@@ -56,21 +59,27 @@ SETTINGS = {
     "racks": Setting(("--broker-rack", "RACK1"), others=tuple(("--node-id", str(id), "--broker-rack", f"RACK{id}") for id in (2, 3))),
     "tokens": Setting(("--sasl-enabled-mechanisms", "OAUTHBEARER"), protocol="SASL_PLAINTEXT"),
 }
+#: For tests.allow. Test 0077 waits for compaction.
+DEFAULT = Setting(("--log-retention-check-interval-ms", "1000", "--aggressive-retention-floor-seconds", "0"))
 COLOURS = re.compile(r"\x1b\[[\d;]*m")
 #: A line of the summary at the end, which is lost where a test fails so that the program is aborted: name, state, seconds, why.
 RESULT = re.compile(r"^\| *(\d{4}_\w+) +\| +(\w+) \| +[\d.]+s +\| *(.*)$", re.MULTILINE)
+SKIPPED_PART = re.compile(r"\[ (\w+):\d+.*: SKIP: ")
 FAILURE = re.compile(r"^### Test .*###\n(.*)", re.MULTILINE)
 
 
 def main():
-    work, where, *tests = sys.argv[1:]
+    work, verb, where, *tests = sys.argv[1:]
+    if PROTOCOL not in PROTOCOLS:
+        sys.exit(f"TEST_CONSUMER_GROUP_PROTOCOL must be {' or '.join(PROTOCOLS)}, not {PROTOCOL!r}")
     work = Path(work)
     (work / "logs").mkdir(exist_ok=True)
-    if os.path.isfile(where):
-        results = [result for name in SETTINGS for result in with_setting(name, work, where)]
+    if verb == "settings":
+        results = [result for name, setting in SETTINGS.items() for result in with_setting(name, setting, listed_for(name), work, where)]
         missing = 0
     else:
-        results = run(tests or allowed(HERE / "tests.allow"), work, where, "default", Setting(()))
+        chosen = tests or listed("tests.allow")
+        results = with_setting("default", DEFAULT, chosen, work, where) if verb == "test" else run(chosen, work, where, "default", DEFAULT)
         lists = [HERE / file for file in ("tests.allow", "settings.allow", "FINDINGS.md")]
         # A newer librdkafka may bring some.
         unknown = [] if tests else unnamed(numbers(work), *lists)
@@ -83,10 +92,17 @@ def main():
     return failed != 0
 
 
-def with_setting(name, work, binary):
+def listed(file):
+    """The lines of a list that apply to PROTOCOL, without the protocol's name."""
+    return [line.removeprefix(f"{PROTOCOL} ") for line in allowed(HERE / file) if line.split()[0] not in {*PROTOCOLS} - {PROTOCOL}]
+
+
+def listed_for(setting):
+    return [line.removeprefix(f"{setting} ") for line in listed("settings.allow") if line.startswith(f"{setting} ")]
+
+
+def with_setting(name, setting, tests, work, binary):
     """Whether each of its tests has passed, with a gateway of their own."""
-    setting = SETTINGS[name]
-    tests = [line.removeprefix(f"{name} ") for line in allowed(HERE / "settings.allow") if line.startswith(f"{name} ")]
     if not tests:
         return []
     address = free_address()
@@ -94,11 +110,12 @@ def with_setting(name, work, binary):
     with contextlib.ExitStack() as stack:
         if name == "tokens":
             setting = stack.enter_context(with_tokens(setting))
-        _, url = stack.enter_context(dev_gateway(binary, work / f"logs/gateway-{name}.log", setting.options, addresses))
+        _, url = stack.enter_context(dev_gateway(binary, work / f"logs/gateway-{PROTOCOL}-{name}.log", setting.options, addresses))
         if "sasl.username" in setting.client:
             set_password(binary, url, setting.client["sasl.username"], PASSWORD)
         for options in setting.others:
-            stack.enter_context(Gateway(binary, ["serve", "--database-url", url, *options], work / f"logs/gateway-{name}-{options[1]}.log"))
+            log = work / f"logs/gateway-{PROTOCOL}-{name}-{options[1]}.log"
+            stack.enter_context(Gateway(binary, ["serve", "--database-url", url, *options], log))
         wait_for_brokers(address, 1 + len(setting.others))
         return run(tests, work, address, name, setting)
 
@@ -115,11 +132,20 @@ def wait_for_brokers(address, count):
         time.sleep(0.2)
 
 
+class ClientIdIssuer(Issuer):
+    """Adds the claim `client_id`, which 0126 uses as sasl.oauthbearer.sub.claim.name."""
+
+    def token(self, user, seconds=3600):
+        header, claims, _ = super().token(user, seconds).split(".")
+        signed = f"{header}.{encoded(json.dumps({**json.loads(decoded(claims)), 'client_id': user}).encode())}"
+        return f"{signed}.{encoded(openssl('dgst', '-sha256', '-sign', self.key, input=signed.encode()))}"
+
+
 @contextlib.contextmanager
 def with_tokens(setting):
     """The setting with a server where clients get tokens, whose key the gateway knows."""
     with tempfile.TemporaryDirectory() as folder:
-        issuer, client = Issuer(Path(folder)), Client(Path(folder))
+        issuer, client = ClientIdIssuer(Path(folder)), Client(Path(folder))
         with token_server(issuer, client) as url:
             yield setting._replace(
                 options=(*setting.options, "--sasl-oauthbearer-jwks-endpoint-url", f"file://{issuer.keys}",
@@ -134,6 +160,7 @@ def with_tokens(setting):
 
 def run(tests, work, bootstrap, name, setting):
     """Whether each has passed; says it."""
+    name = f"{PROTOCOL}-{name}"
     conf = work / f"{name}.conf"
     common = {"metadata.broker.list": bootstrap, "test.topic.random": "true", "test.timeout.multiplier": 3}
     conf.write_text("".join(f"{key}={value}\n" for key, value in {**common, **setting.client}.items()))
@@ -184,6 +211,11 @@ def complaint(test, work, variables, setting):
         return f"{failure[1] if failure else states or 'no result'}, see {log}"
     if part and not re.search(rf"\[ {part}.*: PASS \(", said):
         return f"no such part, see {log}"
+    skipped = SKIPPED_PART.findall(said)
+    if skipped and ": PASS (" not in said:
+        return f"every subtest skipped itself, see {log}"
+    if unexplained := unnamed(sorted(set(skipped)), HERE / "FINDINGS.md"):
+        return f"skipped subtests that are not in FINDINGS.md: {', '.join(unexplained)}, see {log}"
     return ""
 
 
