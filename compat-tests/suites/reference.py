@@ -31,6 +31,8 @@ authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 allow.everyone.if.no.acl.found=true
 super.users=User:ANONYMOUS
 group.min.session.timeout.ms=1000
+group.consumer.heartbeat.interval.ms=100
+group.consumer.min.heartbeat.interval.ms=100
 log.cleaner.backoff.ms=1000
 transaction.state.log.num.partitions=4
 """

@@ -33,6 +33,12 @@ crate() {
     cd "$work/$1"
     # The one that it was locked with does not compile any more.
     [[ $1 != rskafka ]] || cargo update --quiet rsasl --precise 2.3.1
+    if [[ $1 == rdkafka ]]; then
+      cp "$here/rdkafka/containers.rs" tests/utils/
+      sed -i '/^\[dev-dependencies.testcontainers-modules\]/,/^$/d' Cargo.toml
+      # The same librdkafka as in the workspace.
+      cargo update --quiet rdkafka-sys --precise "$(sed -n '/^name = "rdkafka-sys"/{n;s/version = "\(.*\)"/\1/p}' "$here/../../Cargo.lock")"
+    fi
     CARGO_TARGET_DIR=$work/target CARGO_PROFILE_DEV_DEBUG=0 cargo test --quiet --no-run --test '*'
   )
   echo "$source" >"$work/$1.built"
@@ -53,8 +59,6 @@ build() {
     module=$(go mod download -json "$kfake" | sed -n 's/^\t"Dir": "\(.*\)",$/\1/p')
     cp -r "$module/kafka_tests" "$work/kfake/"
     chmod -R u+w "$work/kfake"
-    # KIP-848 is not there.
-    rm "$work/kfake/kafka_tests/consumer_group_848_test.go"
     (cd "$work/kfake" && go test -buildvcs=false -c -o kfake.test ./kafka_tests)
     echo "$kfake" >"$work/kfake.built"
   fi

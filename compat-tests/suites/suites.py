@@ -24,6 +24,13 @@ PASSWORD = "admin-secret"
 OPTIONS = ("--authorizer", "standard", "--allow-everyone-if-no-acl-found", "true")
 #: So that a topic is compacted while a test waits for it.
 SOON = ("--log-retention-check-interval-ms", "5000", "--aggressive-retention-floor-seconds", "0")
+#: The broker configuration that kfake's tests request: all of them, and single tests.
+KFAKE_COMMON = ("--group-initial-rebalance-delay-ms", "0", "--group-consumer-heartbeat-interval-ms", "100",
+                "--group-consumer-min-heartbeat-interval-ms", "100")
+KFAKE_OPTIONS = {
+    "Test848SessionTimeout": ("--group-consumer-session-timeout-ms", "3000", "--group-consumer-min-session-timeout-ms", "3000"),
+    "TestGroupMaxSizeClassic": ("--group-max-size", "1"),
+}
 
 
 def kafka_go(binary, work):
@@ -74,9 +81,16 @@ def kafka_python(binary, work):
 
 
 def kfake(binary, work):
-    """One after the other: some share a topic."""
-    with server(binary, work / "kfake.log", "--group-initial-rebalance-delay-ms", "0") as address:
-        yield from go_tests(work, "kfake", HERE / "kfake/tests.allow", {"KAFKA_SEEDS": address}, "-test.parallel", "1")
+    """One after the other: some share a topic. A server that is already running gets only the tests without KFAKE_OPTIONS."""
+    by_options = {}
+    for test in allowed(HERE / "kfake/tests.allow"):
+        by_options.setdefault(KFAKE_OPTIONS.get(test, ()), []).append(test)
+    for options, tests in by_options.items():
+        if options and not binary.is_file():
+            continue
+        name = f"kfake-{tests[0]}" if options else "kfake"
+        with server(binary, work / f"{name}.log", *KFAKE_COMMON, *options) as address:
+            yield from go_tests(work, "kfake", tests, {"KAFKA_SEEDS": address}, "-test.parallel", "1", name=name)
     program = work / "kfake/kfake.test"
     names = subprocess.run([program, "-test.list", "^Test"], check=True, capture_output=True, text=True).stdout.split()
     yield from unlisted("kfake", names)
@@ -92,30 +106,30 @@ def franz_go(binary, work):
     addresses = (f"PLAINTEXT://{address},SASL_PLAINTEXT://{sasl}", free_address())
     with dev_gateway(binary, work / "franz-go.log", arguments, addresses) as (_, url):
         set_password(binary, url, "admin", PASSWORD)
-        yield from go_tests(work, "franz-go", HERE.parent / "franz-go/settings.allow", variables)
+        yield from go_tests(work, "franz-go", allowed(HERE.parent / "franz-go/settings.allow"), variables)
 
 
 def sarama(binary, work):
     """At five gateways of one database, each behind a proxy that the tests break, delay and cut."""
     with brokers(binary, work) as environment:
-        yield from go_tests(work, "sarama", HERE / "sarama/tests.allow", {**environment, "KAFKA_VERSION": "4.1.0"})
+        yield from go_tests(work, "sarama", allowed(HERE / "sarama/tests.allow"), {**environment, "KAFKA_VERSION": "4.1.0"})
     sources = "".join(path.read_text(encoding="utf-8") for path in (work / "sarama").glob("functional_*_test.go"))
     yield from unlisted("sarama", set(re.findall(r"^func (Test\w+)", sources, re.MULTILINE)) - {"TestMain"})
 
 
-def go_tests(work, suite, listed, variables, *options):
+def go_tests(work, suite, listed, variables, *options, name=None):
     """Those of a list in one run of the program that `run.sh` has built."""
-    listed = allowed(listed)
     command = [work / suite / f"{suite}.test", "-test.v", "-test.timeout", f"{3 * PATIENCE}s"]
-    told, log = output(work, suite, [*command, "-test.run", f"^({'|'.join(listed)})$", *options], variables)
+    told, log = output(work, suite, [*command, "-test.run", f"^({'|'.join(listed)})$", *options], variables, name)
     passed = set(re.findall(r"^--- PASS: (\w+)", told, re.MULTILINE))
     return [(test, "" if test in passed else f"see {log}") for test in listed]
 
 
 def rdkafka(binary, work):
-    """At the one address that some of them have in their sources, and the id of the broker that they expect."""
-    arguments = ["--advertise", "localhost:9092", "--node-id", "0", "--num-partitions", "3"]
-    yield from crate("rdkafka", binary, work, PLAIN, arguments, {"KAFKA_HOST": PLAIN})
+    """With the broker ID and the defaults of the container that the tests expect."""
+    address = free_address()
+    arguments = ["--node-id", "1", "--num-partitions", "1", "--group-initial-rebalance-delay-ms", "0"]
+    yield from crate("rdkafka", binary, work, address, arguments, {"KAFKA_HOST": address})
 
 
 def rskafka(binary, work):
@@ -133,14 +147,15 @@ def crate(suite, binary, work, listen, arguments, variables):
     if not listed:
         return
     variables = {**variables, "CARGO_TARGET_DIR": str(work / "target"), "CARGO_PROFILE_DEV_DEBUG": "0"}
-    command = ["cargo", "test", "--no-fail-fast", "--test", "*", "--", "--test-threads", "4"]
+    command = ["cargo", "test", "--no-fail-fast", "--test", "*", "--"]
+    names, _ = output(work, suite, [*command, "--list"], variables, f"{suite}-list")
     with dev_gateway(binary, work / f"{suite}.log", arguments, (listen, free_address())) as (_, url):
         set_password(binary, url, "admin", PASSWORD)
-        told, log = output(work, suite, command, variables)
+        told, log = output(work, suite, [*command, "--test-threads", "4", *listed], variables)
     results = re.findall(r"^test (?:\w+::)*(\w+) \.\.\. (\w+)", told, re.MULTILINE)
     passed = {test for test, _ in results} - {test for test, word in results if word != "ok"}
     yield from ((test, "" if test in passed else f"see {log}") for test in listed)
-    yield from unlisted(suite, {test for test, _ in results})
+    yield from unlisted(suite, set(re.findall(r"(\w+): test$", names, re.MULTILINE)))
 
 
 def output(work, suite, command, variables, name=None):

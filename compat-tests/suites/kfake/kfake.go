@@ -1,5 +1,5 @@
 // Package kfake stands in the place of franz-go's own broker: the tests that it has from Apache Kafka get the server that
-// KAFKA_SEEDS names. What makes a broker fail has no effect.
+// KAFKA_SEEDS names, through a proxy that lets them observe and intercept requests.
 package kfake
 
 import (
@@ -10,14 +10,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const patience = 20 * time.Second
 
 // Cluster is the server, and topics on it.
 type Cluster struct {
-	seeds []string
+	*proxy
 	admin *kadm.Client
 }
 
@@ -36,7 +35,7 @@ func SeedTopics(partitions int32, names ...string) Opt {
 // NumBrokers has no effect.
 func NumBrokers(int) Opt { return func(map[string]int32) {} }
 
-// BrokerConfigs has no effect.
+// BrokerConfigs has no effect: suites.py starts the server with the equivalent options.
 func BrokerConfigs(map[string]string) Opt { return func(map[string]int32) {} }
 
 // NewCluster makes the topics anew: some tests share a name, and each is to find nothing.
@@ -50,7 +49,7 @@ func NewCluster(opts ...Opt) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	cluster := &Cluster{seeds, kadm.NewClient(client)}
+	cluster := &Cluster{admin: kadm.NewClient(client)}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	groups, err := cluster.admin.ListGroups(ctx)
@@ -69,17 +68,18 @@ func NewCluster(opts ...Opt) (*Cluster, error) {
 			return nil, err
 		}
 	}
-	return cluster, nil
+	cluster.proxy, err = startProxy(seeds[0])
+	return cluster, err
 }
 
-// ListenAddrs are those of the server.
-func (c *Cluster) ListenAddrs() []string { return c.seeds }
+// ListenAddrs returns the proxy's address.
+func (c *Cluster) ListenAddrs() []string { return []string{c.listener.Addr().String()} }
 
 // Close leaves the server as it is.
-func (c *Cluster) Close() { c.admin.Close() }
-
-// ControlKey has no effect.
-func (*Cluster) ControlKey(int16, func(kmsg.Request) (kmsg.Response, error, bool)) {}
+func (c *Cluster) Close() {
+	c.admin.Close()
+	c.listener.Close()
+}
 
 // GroupCommit is a committed offset.
 type GroupCommit struct {
@@ -88,14 +88,28 @@ type GroupCommit struct {
 	Metadata    string
 }
 
-// GroupInfo is what a group has committed, by topic and partition, and how many partitions its members have.
-type GroupInfo struct {
-	Commits  map[string]map[int32]GroupCommit
+// GroupMember is a member of a stable group.
+type GroupMember struct {
+	MemberID string
 	assigned int
 }
 
-// NumAssigned says how many partitions the members have.
-func (g *GroupInfo) NumAssigned() int { return g.assigned }
+// NumAssigned returns the number of partitions that the member owns.
+func (m GroupMember) NumAssigned() int { return m.assigned }
+
+// GroupInfo holds a group's committed offsets, by topic and partition, or its members.
+type GroupInfo struct {
+	Commits map[string]map[int32]GroupCommit
+	Members []GroupMember
+}
+
+// NumAssigned returns the number of partitions that all members own.
+func (g *GroupInfo) NumAssigned() (total int) {
+	for _, member := range g.Members {
+		total += member.assigned
+	}
+	return total
+}
 
 // GroupInfo is nil for a group that has committed nothing.
 func (c *Cluster) GroupInfo(group string) *GroupInfo {
@@ -118,12 +132,8 @@ func (c *Cluster) GroupInfo(group string) *GroupInfo {
 // WaitGroupStable waits until the group has so many members and nothing to settle.
 func (c *Cluster) WaitGroupStable(ctx context.Context, group string, members int) (*GroupInfo, error) {
 	for {
-		described, err := c.admin.DescribeGroups(ctx, group)
-		found := described[group]
-		if err == nil && found.State == "Stable" && len(found.Members) == members {
-			info := &GroupInfo{}
-			found.AssignedPartitions().Each(func(string, int32) { info.assigned++ })
-			return info, nil
+		if found, stable := c.describe(ctx, group); stable && len(found) == members {
+			return &GroupInfo{Members: found}, nil
 		}
 		select {
 		case <-ctx.Done():
@@ -131,4 +141,27 @@ func (c *Cluster) WaitGroupStable(ctx context.Context, group string, members int
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
+}
+
+// describe returns the members of a consumer or classic group, and whether the group is stable.
+func (c *Cluster) describe(ctx context.Context, group string) (members []GroupMember, stable bool) {
+	if described, err := c.admin.DescribeConsumerGroups(ctx, group); err == nil && described[group].Err == nil {
+		for _, member := range described[group].Members {
+			assigned := 0
+			member.Assignment.Each(func(string, int32) { assigned++ })
+			members = append(members, GroupMember{member.MemberID, assigned})
+		}
+		return members, described[group].State == "Stable"
+	}
+	described, err := c.admin.DescribeGroups(ctx, group)
+	for _, member := range described[group].Members {
+		assigned := 0
+		if assignment, ok := member.Assigned.AsConsumer(); ok {
+			for _, topic := range assignment.Topics {
+				assigned += len(topic.Partitions)
+			}
+		}
+		members = append(members, GroupMember{member.MemberID, assigned})
+	}
+	return members, err == nil && described[group].State == "Stable"
 }
