@@ -39,6 +39,11 @@ for test in "${allowed[@]}"; do
   fi
 done
 
+# The ETL tests pass without checking their records if the server rejects a commit that KIP-1251 allows.
+if grep -q 'skipping validation' "$log"; then
+  failed+=("a commit failed with STALE_MEMBER_EPOCH, so a test skipped its validation, see $log")
+fi
+
 for failure in "${failed[@]}"; do
   echo "failed: $failure"
 done
