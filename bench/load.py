@@ -110,6 +110,11 @@ class Sizes:
     growth_records: int = 300_000
     growth_idle_seconds: int = 15
     startup_idle_seconds: int = 30
+    rebalance_members: int = 200
+    rebalance_partitions_per_member: int = 5
+    rebalance_records_per_s: int = 200
+    rebalance_joins: int = 9
+    rebalance_idle_seconds: int = 24
 
 
 #: `--quick`: to see that every load works.
@@ -119,7 +124,8 @@ QUICK = Sizes(
     end_to_end_jvm_warm_up_seconds=5,
     java_end_to_end_records=200, tail_seconds=8, idle_consumers=100, idle_groups=10, idle_seconds=10,
     table_rows=1_000_000, table_records=100_000, seeks=100, memory_seconds=20, held_seconds=30,
-    partitions=(1, 100), groups=(1, 20), growth_records=50_000, growth_idle_seconds=5, startup_idle_seconds=3)
+    partitions=(1, 100), groups=(1, 20), growth_records=50_000, growth_idle_seconds=5, startup_idle_seconds=3,
+    rebalance_members=40, rebalance_records_per_s=100, rebalance_joins=2, rebalance_idle_seconds=5)
 
 #: `bench-smoke`: small enough for a debug build within a minute and a half.
 SMOKE = Sizes(wal_files=16, small_records=120_000, cold_records=150_000, producers=100, window_seconds=4, tail_seconds=6)

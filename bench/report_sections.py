@@ -6,7 +6,9 @@ Each function returns Markdown blocks. The text draws no conclusions, because th
 from collections.abc import Callable
 
 from first_record import RETRY_SECONDS
+from group_driver import HEARTBEAT_SECONDS
 from load import Found, Sizes
+from loads.rebalance import LARGE, SMALL
 from report_tables import BACKLOG_MS, SYSTEMS, Run, lane_table, median, number, table
 from soak_report import early, late
 
@@ -185,6 +187,58 @@ def startup(run: Run, sizes: Sizes) -> list[str]:
     return blocks
 
 
+def rebalance(run: Run, sizes: Sizes) -> list[str]:
+    members, found = sizes.rebalance_members, Found(run["lanes"])
+    systems = {lane: SYSTEMS[lane] for lane in ("gateway", "kafka") if lane in run["lanes"]}
+    statistics = {"Minimum": "_min", "First quartile": "_p25", "Median": "", "Third quartile": "_p75", "Maximum": "_max"}
+    # The heartbeat interval can dominate these times, so they need more than three digits.
+    times = [[name, *(f"{found.median(lane, f'first_record{suffix}_s'):.3f}" for suffix in statistics.values())]
+             for lane, name in systems.items()]
+    if "kafka" in systems:
+        times.append(["Gateway relative to Kafka", "", "", f"{found.ratio('first_record_s', 'gateway', 'kafka'):.3f}", "", ""])
+    latencies = {"Median (ms)": "p50", "p99 (ms)": "p99", "Longest per period (ms)": "longest", "Maximum (ms)": "max"}
+    periods = [[f"{name}, {title}", *(number(found.median(lane, f"{period}_{metric}_ms")) for metric in latencies.values())]
+               for lane, name in systems.items() for period, title in (("quiet", "without joins"), ("join", "during joins"))]
+    return [
+        f"""A group of {members} franz-go clients uses the consumer protocol (KIP-848) and the uniform assignor to read
+        {members * sizes.rebalance_partitions_per_member:,} partitions. The clients run in one process, with a producer that spreads
+        {sizes.rebalance_records_per_s} records per second over all partitions. The servers have their default settings, including a
+        heartbeat interval of {HEARTBEAT_SECONDS} seconds. The members start evenly over one interval, which spreads their heartbeats.
+        Unlike Kafka, the gateway shortens the interval for a member that is waiting for partitions
+        (`--group-consumer-waiting-heartbeat-interval-ms`).""",
+        f"""One more member then joins and leaves {sizes.rebalance_joins} times. Each join starts in a stable group, at a different one of
+        {sizes.rebalance_joins} evenly spaced points of the heartbeat interval. The first table shows the time from creating the client
+        until its first record. Members start one record before the committed offset, so they never wait for the producer.""",
+        table(["Time to the first record (s)", *statistics], times),
+        f"""A member is unaffected by a join if it owns the same partitions before and after it. The next table shows the end-to-end latency
+        of these members, for the records sent between the start of a join and the return to `Stable`, and for those sent in the
+        {HEARTBEAT_SECONDS} seconds before the join. "Longest per period" is the median of the periods' highest latencies.""",
+        table(["System", *latencies], periods),
+        lane_table(run, {"Fewest unaffected members in a join": "unaffected_members", "Revocations at unaffected members": "revocations"}),
+        *rebalance_wal(run, sizes),
+    ]
+
+
+def rebalance_wal(run: Run, sizes: Sizes) -> list[str]:
+    found = Found(run["lanes"])
+    groups = {lane: f"{median(run, lane, 'members'):,.0f} members, {median(run, lane, 'partitions'):,.0f} partitions"
+              for lane in (SMALL, LARGE)}
+    changes = {"Empty to `Stable` (bytes)": "form_bytes", "One more join (bytes)": "join_bytes"}
+    ratios = " | ".join(number(found.ratio(metric, LARGE, SMALL)) for metric in changes.values())
+    return [
+        f"""The gateway's writes are measured on two new databases, with {sizes.rebalance_partitions_per_member} partitions per member in
+        both. The topics are empty, so no records or offsets are written. The members start as above, the stable group idles for
+        {sizes.rebalance_idle_seconds} seconds, and one more member joins. The values are the lengths of the WAL records that `pg_waldump`
+        reports, without full-page images. Transactions are counted whole, with their index entries, row locks and commit records.""",
+        """The first column below counts the transactions that write the group's row, its members' rows or its partition leases. The second
+        omits transactions that write only leases, because periodic renewals may or may not fall into the few seconds of a join.""",
+        f"{lane_table(run, changes, groups, 'Group')}\n| Ratio | {ratios} |",
+        "For the idle group, the last column is the rest of the server's WAL, such as the renewals of the gateway's coordinator leases.",
+        lane_table(run, {"Group and members (bytes/s)": "idle_state_bytes_per_s", "Partition leases (bytes/s)": "idle_leases_bytes_per_s",
+                         "Other (bytes/s)": "idle_other_bytes_per_s"}, groups, "Idle group"),
+    ]
+
+
 def soak(run: Run, _: Sizes) -> list[str]:
     readers = [(topic["sent"], reader) for topic in run["totals"].values() for reader in topic["readers"]]
     delivery = {
@@ -228,6 +282,7 @@ SECTIONS: dict[str, tuple[str, Callable[[Run, Sizes], list[str]]]] = {
     "round-trip": ("Produce latency", round_trip),
     "end-to-end": ("End-to-end latency", end_to_end),
     "startup": ("Startup time and idle memory", startup),
+    "rebalance": ("Rebalancing with the consumer protocol", rebalance),
     "groups-at-tail": ("Several groups on one topic", groups_at_tail),
     "many-rows": ("Table size", many_rows),
     "many-partitions": ("Number of partitions", many_partitions),

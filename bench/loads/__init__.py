@@ -1,7 +1,7 @@
 """The loads, in the order in which they run; one file each."""
 
 from . import (cold_read, compressed, end_to_end, groups_at_tail, growth, held_snapshot, idle, many_producers, many_rows, memory,
-               produce, round_trip, startup, transactions)
+               produce, rebalance, round_trip, startup, transactions)
 
 ALL = [
     startup.Startup(),
@@ -20,4 +20,5 @@ ALL = [
     growth.ManyGroups(),
     held_snapshot.HeldSnapshot(),
     memory.Memory(),
+    rebalance.Rebalance(),
 ]

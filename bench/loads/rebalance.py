@@ -1,0 +1,127 @@
+"""Joins in a large KIP-848 consumer group: their duration, their effect on the other members, and the WAL that they write."""
+
+import contextlib
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from group_driver import HEARTBEAT_SECONDS, GroupDriver, build_driver, group_driver
+from group_events import Trial, Window, summarize
+from group_wal import wal_bytes, wal_position
+from load import Found, Load, Row, listed, milliseconds, short, thousands
+from peers import gateway_on_new_database, server_of
+
+if TYPE_CHECKING:
+    from run import Bench
+
+#: The lanes that measure WAL, and the divisor of the group's size in each.
+SMALL, LARGE = "small group", "large group"
+DIVISORS = {SMALL: 10, LARGE: 1}
+JOIN_LIMIT = 1.0
+#: A paused member would wait for a heartbeat, which takes seconds, while the normal latency is in milliseconds.
+PAUSE_LIMIT = 2.0
+#: Linear growth with a margin of 20%. Quadratic growth would give 100.
+WAL_LIMIT = 12
+
+
+class Rebalance(Load):
+    name = "rebalance"
+    #: One round contains many joins.
+    most_rounds = 1
+
+    def lanes(self, bench: "Bench") -> list[str]:
+        return ["gateway", *(["kafka"] if bench.kafka else []), *DIVISORS]
+
+    @contextlib.contextmanager
+    def prepared(self, bench: "Bench") -> Iterator[Path]:
+        yield build_driver()
+
+    def measure(self, bench: "Bench", lane: str, prepared: Path) -> dict[str, Any]:
+        members = bench.sizes.rebalance_members // DIVISORS.get(lane, 1)
+        partitions = members * bench.sizes.rebalance_partitions_per_member
+        if lane in DIVISORS:
+            measured = measure_wal(bench, prepared, members, partitions)
+        else:
+            measured = measure_joins(bench, lane, prepared, members, partitions)
+        return {"members": members, "partitions": partitions, **measured}
+
+    def rows(self, found: Found) -> list[Row]:
+        return [*join_targets(found), *wal_targets(found)]
+
+
+def measure_joins(bench: "Bench", lane: str, program: Path, members: int, partitions: int) -> dict[str, Any]:
+    sizes = bench.sizes
+    with server_of(bench, lane, "rebalance") as server:
+        with group_driver(program, server.bootstrap, server.topic(partitions), partitions) as group:
+            group.call(f"produce {sizes.rebalance_records_per_s}")
+            group.form(members)
+            time.sleep(HEARTBEAT_SECONDS)
+            phases = [index * HEARTBEAT_SECONDS / sizes.rebalance_joins for index in range(sizes.rebalance_joins)]
+            trials = [run_trial(group, phases) for _ in range(sizes.rebalance_joins)]
+            group.call("drain")
+            return summarize(group.events(), trials)
+
+
+def run_trial(group: GroupDriver, phases: list[float]) -> Trial:
+    """Starts a member at the next unused offset into the heartbeat interval, and removes that offset from `phases`."""
+    earliest = group.call("time") + HEARTBEAT_SECONDS
+    phase = min(phases, key=lambda phase: (phase - earliest) % HEARTBEAT_SECONDS)
+    phases.remove(phase)
+    time.sleep(HEARTBEAT_SECONDS + (phase - earliest) % HEARTBEAT_SECONDS)
+    start = group.call("time")
+    group.call("start")
+    group.call("first-record")
+    end = group.call("stable")
+    group.call("stop")
+    group.call("stable")
+    return Trial(quiet=Window(start - HEARTBEAT_SECONDS, start), join=Window(start, end))
+
+
+def measure_wal(bench: "Bench", program: Path, members: int, partitions: int) -> dict[str, float]:
+    postgres, idle_seconds = bench.postgres, bench.sizes.rebalance_idle_seconds
+    with gateway_on_new_database(bench, "rebalance") as gateway:
+        with group_driver(program, gateway.bootstrap, gateway.topic(partitions), partitions) as group:
+            empty = wal_position(postgres)
+            group.form(members)
+            formed = wal_position(postgres)
+            time.sleep(idle_seconds)
+            idled = wal_position(postgres)
+            group.form(1)
+            joined = wal_position(postgres)
+        form, idle, join = (wal_bytes(postgres, "rebalance", *span) for span in ((empty, formed), (formed, idled), (idled, joined)))
+    if not form["state"] or not join["state"]:
+        raise RuntimeError("the WAL contains no change to the group's tables")
+    return {"form_bytes": form["state"] + form["leases"], "join_bytes": join["state"],
+            **{f"idle_{category}_bytes_per_s": size / idle_seconds for category, size in idle.items()}}
+
+
+def join_targets(found: Found) -> list[Row]:
+    def spread(lane: str) -> str:
+        middle, low, high = (found.median(lane, f"first_record{name}_s") for name in ("", "_min", "_max"))
+        return f"{lane} {middle:.3f} s ({low:.3f} to {high:.3f})"
+
+    def latencies(lane: str) -> str:
+        join, quiet = (milliseconds(found.median(lane, f"{name}_longest_ms")) for name in ("join", "quiet"))
+        return f"{join} during a join, {quiet} without"
+
+    return [
+        Row(load="rebalance: first record of a new member", figure=f"≤ {JOIN_LIMIT} × Kafka", unit="×", limit=JOIN_LIMIT, at_least=False,
+            value=found.ratio("first_record_s", "gateway", "kafka"),
+            behind="; ".join(spread(lane) for lane in ("gateway", "kafka") if lane in found.lanes)),
+        Row(load="rebalance: longest latency of unaffected members", figure=f"≤ {PAUSE_LIMIT} × without joins", unit="×",
+            limit=PAUSE_LIMIT, at_least=False, value=found.ratio("join_longest_ms", "gateway", "gateway", "quiet_longest_ms"),
+            behind=latencies("gateway"), peers=listed(("Kafka", found.lanes.get("kafka"), latencies("kafka")))),
+        Row(load="rebalance: revocations at unaffected members", figure="none", unit="revocations", limit=0, at_least=False,
+            value=found.median("gateway", "revocations"),
+            behind=f"at least {short(found.median('gateway', 'unaffected_members'))} members were unaffected in each join"),
+    ]
+
+
+def wal_targets(found: Found) -> list[Row]:
+    return [
+        Row(load=f"rebalance: WAL {description}, ten times the members", figure=f"≤ {WAL_LIMIT} ×", unit="×", limit=WAL_LIMIT,
+            at_least=False, value=found.ratio(metric, LARGE, SMALL),
+            behind="; ".join(f"{lane} {thousands(found.median(lane, metric))} B" for lane in DIVISORS))
+        for metric, description in (("form_bytes", "from empty to Stable"), ("join_bytes", "of one join"))
+    ]
