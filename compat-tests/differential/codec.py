@@ -9,6 +9,8 @@ import uuid
 
 from kafka.protocol.schemas.load_json import load_json
 
+import jar_definitions
+
 APIS = {
     0: "Produce",
     1: "Fetch",
@@ -22,6 +24,7 @@ APIS = {
     13: "LeaveGroup",
     14: "SyncGroup",
     15: "DescribeGroups",
+    16: "ListGroups",
     17: "SaslHandshake",
     18: "ApiVersions",
     19: "CreateTopics",
@@ -61,6 +64,8 @@ APIS = {
     61: "DescribeProducers",
     65: "DescribeTransactions",
     66: "ListTransactions",
+    68: "ConsumerGroupHeartbeat",
+    69: "ConsumerGroupDescribe",
     71: "GetTelemetrySubscriptions",
     72: "PushTelemetry",
     74: "ListConfigResources",
@@ -89,7 +94,7 @@ class Malformed(Exception):
 def definition(api, kind):
     name = api + kind
     if name not in _definitions:
-        _definitions[name] = load_json(name)
+        _definitions[name] = jar_definitions.load(name) if api in jar_definitions.APIS else load_json(name)
     return _definitions[name]
 
 

@@ -8,6 +8,8 @@ import re
 import sys
 import time
 import traceback
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import batch
 from deliberate import DELIBERATE
@@ -16,7 +18,9 @@ from runner.gateway import dev_gateway
 
 MODULES = (
     "cases_admin", "cases_configs", "cases_partitions", "cases_produce", "cases_fetch", "cases_groups", "cases_transactions",
-    "cases_wire",
+    "cases_consumer_heartbeat", "cases_consumer_assignment", "cases_consumer_static", "cases_consumer_regex",
+    "cases_consumer_timeouts", "cases_consumer_configs", "cases_consumer_admin", "cases_consumer_offsets",
+    "cases_consumer_migration", "cases_consumer_random", "cases_wire",
 )
 NO_ANSWER = "no such answer"
 
@@ -24,6 +28,14 @@ NO_ANSWER = "no such answer"
 def address(text):
     host, _, port = text.rpartition(":")
     return host, int(port)
+
+
+def gateway_options():
+    """The settings in broker.properties as command-line options, and one heartbeat interval for all members, as in Kafka."""
+    lines = Path(__file__).with_name("broker.properties").read_text().splitlines()
+    settings = (line.split("=", 1) for line in lines if line and not line.startswith("#"))
+    options = [f"--{name.replace('.', '-')}={value}" for name, value in settings]
+    return [*options, "--group-consumer-waiting-heartbeat-interval-ms=0"]
 
 
 def cases():
@@ -73,9 +85,10 @@ class Comparison:
         self.passed = self.failed = self.deliberate = 0
         self.unused = set(DELIBERATE)
 
-    def case(self, name, case, peers):
+    def case(self, name, case, peers, concurrently=False):
         began = time.monotonic()
-        kafka, gateway = (run(case, peer) for peer in peers)
+        with ThreadPoolExecutor(len(peers) if concurrently else 1) as pool:
+            kafka, gateway = pool.map(run, [case] * len(peers), peers)
         found = self.unexpected(name, kafka, gateway)
         lines = [
             f"  {label} v{','.join(versions)} {path}: Kafka {left} | gateway {right}"
@@ -107,7 +120,7 @@ class Comparison:
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument(
-        "kafka", type=address, metavar="HOST:PORT", help="an Apache Kafka of apache-kafka/server.sh"
+        "kafka", type=address, metavar="HOST:PORT", help="an Apache Kafka with broker.properties"
     )
     which = parser.add_mutually_exclusive_group(required=True)
     which.add_argument("--gateway", metavar="BINARY", help="start `BINARY dev`, with data of its own")
@@ -118,7 +131,7 @@ def main():
     with contextlib.ExitStack() as stack:
         where = options.at
         if where is None:
-            gateway, _ = stack.enter_context(dev_gateway(options.gateway, options.log))
+            gateway, _ = stack.enter_context(dev_gateway(options.gateway, options.log, gateway_options()))
             where = address(gateway.kafka)
         return compare(options.kafka, where, tuple(options.cases))
 
@@ -129,7 +142,9 @@ def compare(kafka, gateway, wanted):
         if not wanted or name.startswith(wanted):
             prefix = f"d{batch.START % 100_000_000}-{name.replace('_', '-')}"
             now = int(time.time() * 1000)
-            comparison.case(name, case, [Peer(where, prefix, now) for where in (kafka, gateway)])
+            peers = [Peer(where, prefix, now) for where in (kafka, gateway)]
+            # Consumer group cases spend most of their time waiting for the server.
+            comparison.case(name, case, peers, concurrently=name.startswith("consumer_"))
     if not wanted:
         for rule in sorted(comparison.unused):
             print(f"FAIL  deliberate.py: nothing differs any more at {rule}")

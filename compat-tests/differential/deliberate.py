@@ -64,6 +64,12 @@ DELIBERATE = {
     # list_offsets.rs, offset_for_leader_epoch.rs
     r"^list_offsets: isolation 2": "treated as READ_UNCOMMITTED; Kafka returns UNKNOWN_SERVER_ERROR",
     r"^offset_for_leader_epoch: .*epoch -2": "only -1 means no epoch",
+    # consumer_group_heartbeat.rs, offset_fetch.rs, update_features.rs
+    r"^consumer_static_errors: .* rejoin with the own unreleased instance ID v.\.ErrorCode$":
+        "a static member can repeat its join; Kafka returns UNRELEASED_INSTANCE_ID",
+    r"^consumer_migration_static: only member .*(Epoch|GenerationId)$": "an upgrade always increases the group epoch",
+    r"^consumer_offset_fetch: .*null member, epoch \d.*ErrorCode$": "UNKNOWN_MEMBER_ID; Kafka returns UNKNOWN_SERVER_ERROR",
+    r"^consumer_feature: (advertised v.\.SupportedFeatures|validate downgrade to 0)": "group.version is fixed at 1",
     # frames
     r"^odd_frames: (client id -2|Metadata 1 array of -2|Metadata 1 name no text)": "malformed: the connection closes",
     r"^odd_frames: Metadata 1 name null": "INVALID_REQUEST; Kafka closes the connection",

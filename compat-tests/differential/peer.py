@@ -21,6 +21,7 @@ VERSIONS = {
     "LeaveGroup": (0, 5),
     "SyncGroup": (0, 5),
     "DescribeGroups": (0, 6),
+    "ListGroups": (0, 5),
     "SaslHandshake": (0, 1),
     "ApiVersions": (0, 4),
     "CreateTopics": (2, 7),
@@ -64,6 +65,8 @@ VERSIONS = {
     "DescribeTransactions": (0, 0),
     "ListTransactions": (0, 2),
     "DescribeTopicPartitions": (0, 0),
+    "ConsumerGroupHeartbeat": (0, 1),
+    "ConsumerGroupDescribe": (0, 1),
 }
 PATIENCE = 20
 

@@ -34,7 +34,7 @@ case "${1:-}" in
   test)
     [[ $# -ge 2 ]] || { echo "usage: run.sh test BINARY [CASE...]" >&2; exit 2; }
     make_venv "$work/venv" "$here/requirements.txt"
-    start_kafka
+    start_kafka "$here/broker.properties"
     compare compare.py "${@:3}" --gateway "$2"
     ;;
   authorizer)
