@@ -2,7 +2,8 @@
 """Who may do what: ACLs on Apache Kafka and on the gateway, and what each then lets users do; run.sh starts both.
 
 First random sets of ACLs: for each user, from each address, both tell the same operations of every topic and group. Then
-one ACL at a time, and with it a request of each API: the same errors. Ends with `N passed, N failed`.
+one ACL at a time, and with it a request of each API: the same errors. Last, the cases of authorizer_consumer.py.
+Ends with `N passed, N failed`.
 """
 
 import argparse
@@ -13,8 +14,9 @@ import random
 import sys
 import time
 
+import authorizer_consumer
 import batch
-from compare import address
+from compare import Comparison, address
 from peer import Closed, Connection, fetch, list_offsets, normal, produce
 from runner.gateway import dev_gateway, set_password
 
@@ -127,6 +129,8 @@ def requests():
     yield "JoinGroup", 5, {"GroupId": "g", "SessionTimeoutMs": 10_000, "RebalanceTimeoutMs": 10_000, "MemberId": "m",
                            "ProtocolType": "consumer", "Protocols": [{"Name": "range", "Metadata": b""}]}
     yield "DescribeGroups", 5, {"Groups": ["g"]}
+    yield "ConsumerGroupHeartbeat", 1, {"GroupId": "g", "MemberId": "m", "MemberEpoch": 1, "SubscribedTopicNames": [topic]}
+    yield "ConsumerGroupDescribe", 1, {"GroupIds": ["g"]}
     yield "DeleteGroups", 2, {"GroupsNames": ["g"]}
     yield "OffsetDelete", 0, {"GroupId": "g", "Topics": [{"Name": topic, "Partitions": [{"PartitionIndex": 0}]}]}
     new = {"Name": "new", "NumPartitions": 1, "ReplicationFactor": 1}
@@ -229,7 +233,8 @@ def main():
     passed = failed = 0
     with contextlib.ExitStack() as stack:
         arguments = ["--listener-security-protocol-map", "PLAINTEXT:SASL_PLAINTEXT", "--sasl-enabled-mechanisms", "PLAIN",
-                     "--authorizer", "standard", "--super-users", "User:admin"]
+                     "--authorizer", "standard", "--super-users", "User:admin", "--group-consumer-assignment-interval-ms", "0",
+                     "--group-consumer-waiting-heartbeat-interval-ms", "0"]
         gateway, data = stack.enter_context(dev_gateway(options.gateway, options.log, arguments))
         for user in ("admin", *USERS):
             set_password(options.gateway, data, user, user)
@@ -242,6 +247,11 @@ def main():
             print(f"{'FAIL' if differences else 'ok  '}  allowed: {name}")
             print("\n".join(f"  {difference}" for difference in differences), end="\n" if differences else "", flush=True)
             passed, failed = passed + (not differences), failed + bool(differences)
+        consumer = Comparison()
+        for number, (name, case) in enumerate(authorizer_consumer.CASES.items()):
+            peers = [authorizer_consumer.UserPeer(server, f"consumer{number}") for server in servers]
+            consumer.case(f"consumer groups: {name}", case, peers, concurrently=True)
+        passed, failed = passed + consumer.passed, failed + consumer.failed
     print(f"{passed} passed, {failed} failed")
     return failed != 0
 
