@@ -37,13 +37,20 @@ class GroupDriver:
             return float(reply)
         raise RuntimeError(f"the group's process ended before or during '{command}':\n{LOG_FILE.read_text()[-2000:]}")
 
-    def form(self, members: int) -> None:
-        """Starts the members evenly over one heartbeat interval, which spreads their heartbeats, and waits for a stable group."""
-        start = time.monotonic()
-        for index in range(members):
-            time.sleep(max(0, start + index * HEARTBEAT_SECONDS / members - time.monotonic()))
-            self.call("start")
+    def add_members(self, count: int) -> None:
+        """Starts the members evenly over one heartbeat interval, and waits until the group is stable."""
+        self.call_evenly(["start"] * count)
         self.call("stable")
+
+    def spread_heartbeats(self, members: int) -> None:
+        """Members that received their partitions at the same time would otherwise keep sending heartbeats together."""
+        self.call_evenly([f"heartbeat {member}" for member in range(members)])
+
+    def call_evenly(self, commands: list[str]) -> None:
+        start = time.monotonic()
+        for index, command in enumerate(commands):
+            time.sleep(max(0, start + index * HEARTBEAT_SECONDS / len(commands) - time.monotonic()))
+            self.call(command)
 
     def events(self) -> list[Event]:
         """Call this after the command `drain`, when no more events are being written."""

@@ -1,5 +1,6 @@
 """Derives join times, delivery latencies and revocations from the events of a consumer group's members."""
 
+import collections
 import math
 import statistics
 from collections.abc import Sequence
@@ -61,6 +62,12 @@ def seconds_to_first_record(events: list[Event], join: Window) -> float:
     return first.at - start.at
 
 
+def busiest_second_percent(events: list[Event], window: Window) -> float:
+    """The largest share of the window's heartbeats that falls into one second. It shows how evenly they are spread."""
+    counts = collections.Counter(int(e.at - window.start) for e in events if e.kind == "heartbeat" and window.includes(e.at))
+    return 100 * max(counts.values()) / sum(counts.values())
+
+
 def latency_summary(name: str, windows: list[list[float]]) -> dict[str, float]:
     pooled, longest = sorted(latency for window in windows for latency in window), [max(window) for window in windows]
     return {f"{name}_p50_ms": statistics.median(pooled), f"{name}_p99_ms": pooled[math.ceil(len(pooled) * 0.99) - 1],
@@ -75,6 +82,7 @@ def summarize(events: list[Event], trials: list[Trial]) -> dict[str, Any]:
     return {
         "first_record_s": middle, "first_record_min_s": min(seconds), "first_record_p25_s": lower, "first_record_p75_s": upper,
         "first_record_max_s": max(seconds), "first_record_samples_s": seconds,
+        "busiest_second_percent": max(busiest_second_percent(events, trial.quiet) for trial in trials),
         "unaffected_members": min(len(members) for _, members in unaffected),
         "revocations": sum(event.member in members and trial.join.includes(event.at)
                            for trial, members in unaffected for event in revocations),

@@ -203,9 +203,12 @@ def rebalance(run: Run, sizes: Sizes) -> list[str]:
         f"""A group of {members} franz-go clients uses the consumer protocol (KIP-848) and the uniform assignor to read
         {members * sizes.rebalance_partitions_per_member:,} partitions. The clients run in one process, with a producer that spreads
         {sizes.rebalance_records_per_s} records per second over all partitions. The servers have their default settings, including a
-        heartbeat interval of {HEARTBEAT_SECONDS} seconds. The members start evenly over one interval, which spreads their heartbeats.
-        Unlike Kafka, the gateway shortens the interval for a member that is waiting for partitions
-        (`--group-consumer-waiting-heartbeat-interval-ms`).""",
+        heartbeat interval of {HEARTBEAT_SECONDS} seconds. Unlike Kafka, the gateway shortens the interval for a member that is waiting for
+        partitions (`--group-consumer-waiting-heartbeat-interval-ms`).""",
+        f"""The members start evenly over one interval. When the group is stable, each is made to send a heartbeat at its own point of the
+        interval, so that the heartbeats are evenly spread. Before any of the joins below, at most
+        {max(median(run, lane, 'busiest_second_percent') or 0 for lane in systems):.0f}% of an interval's heartbeats fell into one
+        second.""",
         f"""One more member then joins and leaves {sizes.rebalance_joins} times. Each join starts in a stable group, at a different one of
         {sizes.rebalance_joins} evenly spaced points of the heartbeat interval. The first table shows the time from creating the client
         until its first record. Members start one record before the committed offset, so they never wait for the producer.""",

@@ -18,6 +18,7 @@ def history(*extra):
             Event("first-record", member, start + seconds), Event("revoked", member, start + 6, [2]), Event("assigned", 1, start + 7, [2]),
             Event("record", 0, start - 0.75, sent=start - 1), Event("record", 0, start + 1.5, sent=start + 1),
             Event("record", 1, start + 4, sent=start + 1),
+            *(Event("heartbeat", 0, start - before) for before in (4.5, 4.25, 2.5, 0.5)),
         ]
     return sorted([*events, *extra], key=lambda event: event.at)
 
@@ -27,6 +28,7 @@ class EventsTest(unittest.TestCase):
         summary = summarize(history(), TRIALS)
         self.assertEqual((summary["first_record_samples_s"], summary["first_record_s"]), ([2, 4], 3))
         self.assertEqual((summary["unaffected_members"], summary["revocations"]), (1, 0))
+        self.assertEqual(summary["busiest_second_percent"], 50)
         self.assertEqual((summary["quiet_max_ms"], summary["join_max_ms"]), (250, 500))
 
     def test_a_partition_that_is_revoked_and_returned_counts_as_a_revocation(self):

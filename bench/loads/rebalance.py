@@ -55,8 +55,8 @@ def measure_joins(bench: "Bench", lane: str, program: Path, members: int, partit
     with server_of(bench, lane, "rebalance") as server:
         with group_driver(program, server.bootstrap, server.topic(partitions), partitions) as group:
             group.call(f"produce {sizes.rebalance_records_per_s}")
-            group.form(members)
-            time.sleep(HEARTBEAT_SECONDS)
+            group.add_members(members)
+            group.spread_heartbeats(members)
             phases = [index * HEARTBEAT_SECONDS / sizes.rebalance_joins for index in range(sizes.rebalance_joins)]
             trials = [run_trial(group, phases) for _ in range(sizes.rebalance_joins)]
             group.call("drain")
@@ -83,11 +83,11 @@ def measure_wal(bench: "Bench", program: Path, members: int, partitions: int) ->
     with gateway_on_new_database(bench, "rebalance") as gateway:
         with group_driver(program, gateway.bootstrap, gateway.topic(partitions), partitions) as group:
             empty = wal_position(postgres)
-            group.form(members)
+            group.add_members(members)
             formed = wal_position(postgres)
             time.sleep(idle_seconds)
             idled = wal_position(postgres)
-            group.form(1)
+            group.add_members(1)
             joined = wal_position(postgres)
         form, idle, join = (wal_bytes(postgres, "rebalance", *span) for span in ((empty, formed), (formed, idled), (idled, joined)))
     if not form["state"] or not join["state"]:

@@ -16,7 +16,7 @@ func now() time.Duration {
 
 // event is one line of the event file. Times are in seconds since the start of the program.
 type event struct {
-	// Kind is started, assigned, revoked, lost, first-record or record.
+	// Kind is started, heartbeat, assigned, revoked, lost, first-record or record.
 	Kind       string  `json:"kind"`
 	Member     int     `json:"member"`
 	At         float64 `json:"at"`

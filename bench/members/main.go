@@ -7,6 +7,7 @@
 //
 //	start         starts a member; members are numbered from 0
 //	stop          closes the most recently started member
+//	heartbeat N   makes member N send a heartbeat now, which restarts its heartbeat interval
 //	stable        waits until the group is Stable and its members own all partitions
 //	first-record  waits until the most recently started member has received a record
 //	produce RATE  starts producing RATE records per second, spread evenly over the partitions
@@ -43,6 +44,8 @@ func main() {
 			group.start()
 		case "stop":
 			group.stop()
+		case "heartbeat":
+			group.members[must(strconv.Atoi(argument))].client.ForceRebalance()
 		case "stable":
 			waitFor("a stable group", group.isStable)
 		case "first-record":

@@ -4,8 +4,10 @@ import (
 	"context"
 	"log"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // member is a franz-go client with its own connections.
@@ -26,6 +28,7 @@ func startMember(id int, bootstrap, topic string, events *eventLog) *member {
 		kgo.ConsumerGroup(topic),
 		kgo.ConsumeTopics(topic),
 		kgo.ServerSideBalancer(),
+		kgo.WithHooks(m),
 		kgo.AdjustFetchOffsetsFn(rewindOneRecord),
 		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, topics map[string][]int32) {
 			m.changed("assigned", 1, topics)
@@ -43,6 +46,13 @@ func startMember(id int, bootstrap, topic string, events *eventLog) *member {
 	))
 	go m.poll()
 	return m
+}
+
+// OnBrokerWrite implements kgo.HookBrokerWrite.
+func (m *member) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == kmsg.ConsumerGroupHeartbeat.Int16() {
+		m.events.add(event{Kind: "heartbeat", Member: m.id})
+	}
 }
 
 func (m *member) changed(kind string, sign int, topics map[string][]int32) {
