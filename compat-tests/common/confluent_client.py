@@ -1,6 +1,6 @@
 """confluent-kafka: the Python binding of librdkafka."""
 
-from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 from group_member import (
     HEARTBEAT_INTERVAL, POLL, POLL_RECORDS, REBALANCE_TIMEOUT, SESSION_TIMEOUT, Input, Processed, tell,
@@ -169,7 +169,7 @@ def group(bootstrap, topic, name, assignor, instance_id):
                 break
             if message.error() is None:
                 processed.record(message.partition(), message.offset(), message.value())
-            elif message.error().fatal():
+            elif message.error().fatal() or message.error().code() == KafkaError._FATAL:
                 raise KafkaException(message.error())
         commit(processed.to_commit())
     # What was processed is committed in `revoked`.
