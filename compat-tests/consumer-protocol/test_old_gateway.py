@@ -132,6 +132,21 @@ class OldGateway(GroupTest):
         self.assertEqual((self.cluster.listed("g"), self.offsets("g")), (("consumer", "Empty"), offsets))
         self.stable_members("g", 2)
 
+    def test_removing_the_placeholder_empties_the_group(self):
+        """An administrator who removes all members through the old gateway removes the placeholder."""
+        self.stable_members("g", 2)
+        offsets = self.offsets("g")
+        self.hand_over(self.new, self.old)
+        members = [{"MemberId": member["MemberId"]} for member in self.cluster.describe_classic("g")["Members"]]
+        self.assertFalse(error_codes(self.cluster.call("g", "LeaveGroup", 4, {"GroupId": "g", "Members": members})))
+        self.hand_over(self.old, self.new)
+        self.assertEqual((self.cluster.listed("g"), self.offsets("g")), (("classic", "Empty"), offsets))
+        # The rows of the removed members must not come back when the group is loaded again.
+        self.stable_members("g", 1)
+        self.new.stop()
+        self.start_again(self.new)
+        self.assertEqual(list(self.cluster.describe("g").members), ["member-0"])
+
     def test_a_classic_group_rebalances_on_both_gateways(self):
         """The group has had the type `consumer`, so the old gateway also reads the state that a downgrade writes."""
         confluent, franz_go = self.clients(CONFLUENT, FRANZ_GO)
