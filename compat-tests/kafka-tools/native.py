@@ -35,6 +35,7 @@ Runner = Callable[[str], str]
 #: Values that differ between two runs.
 VARIABLE = (
     (r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "MEMBER"),
+    (r"(?<= )[\w+/-]{22}(?= +(\S+ +)?/127\.0\.0\.1 )", "MEMBER"),
     (r"console-consumer-\d+\b *", "console-consumer-N "),
     (r"TopicId: \S{22}", "TopicId: ID"),
     (r"(CreateTime|LogAppendTime):\d{13}", r"\1:NOW"),
@@ -44,6 +45,8 @@ VARIABLE = (
 DELIBERATE = (
     # Deprecation notices.
     (r"(?m)^(Warning:|Option) --\S+ is deprecated .*\n", ""),
+    # The reason why a regular expression is invalid.
+    (r"(?m)(^The regular expression .* is invalid): .*", r"\1"),
     # Stack traces, which kafka-acls prints on standard output.
     (r"(?m)^java\.\S+Exception: .*\n((\tat |Caused by: ).*\n)+\n", ""),
     # Java's wrapper exceptions, and the wording of errors that the broker reports only as a code.
@@ -73,18 +76,23 @@ class Native:
         text = done.stdout.decode()
         return text + ("" if text.endswith("\n") or not text else "\n") + f"exit {done.returncode}\n"
 
+    def wait_for(self, command: str, pattern: str, is_running: Callable[[], bool] = lambda: True) -> None:
+        deadline = time.monotonic() + COMMAND_SECONDS
+        while not re.search(pattern, output := self(command)):
+            if time.monotonic() > deadline or not is_running():
+                raise Failed(f"the output of {command} does not match '{pattern}':\n{output}")
+            time.sleep(0.1)
+
     @contextlib.contextmanager
     def member(self, command: str) -> Iterator[None]:
-        """Runs a console consumer, starting when it has committed offsets in its group."""
+        """Runs a console consumer, starting when it has committed offsets for its topic and its group is stable."""
         words = self.words(f"{command} --command-property auto.commit.interval.ms=50")
         describe = f"kafka-consumer-groups --describe --group {words[words.index('--group') + 1]}"
-        with subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+        caught_up = rf" {words[words.index('--topic') + 1]} .* 0 +\S+ +/127\.0\.0\.1 "
+        with subprocess.Popen(words, cwd=self.directory, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
             try:
-                deadline = time.monotonic() + COMMAND_SECONDS
-                while not re.search(r" 0 +console-consumer-", self(describe)):
-                    if time.monotonic() > deadline or process.poll() is not None:
-                        raise Failed(f"{command} did not catch up in its group")
-                    time.sleep(0.1)
+                self.wait_for(describe, caught_up, lambda: process.poll() is None)
+                self.wait_for(f"{describe} --state", " Stable ")
                 yield
             finally:
                 process.terminate()
@@ -124,6 +132,9 @@ def transcript(script: list[str], run: Runner, native: Native) -> list[tuple[str
                 members.enter_context(native.member(line[2:]))
             elif line == "stop":
                 members.close()
+            elif line.startswith("await "):
+                _, group, state = line.split()
+                native.wait_for(f"kafka-consumer-groups --describe --group {group} --state", f" {state} ")
             else:
                 results.append((line, run(line.lstrip(MARKERS))))
     return results
@@ -183,6 +194,8 @@ def run_both(gateway: Path, work: Path) -> tuple[int, int]:
         "--authorizer": "standard",
         "--super-users": "User:ANONYMOUS;User:CN=localhost",
         "--group-initial-rebalance-delay-ms": "0",
+        "--group-consumer-min-heartbeat-interval-ms": "200",
+        "--group-consumer-heartbeat-interval-ms": "200",
         "--num-partitions": "1",
     }
     arguments = [f"{name}={value}" for name, value in options.items()]

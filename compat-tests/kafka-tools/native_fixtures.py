@@ -25,6 +25,7 @@ FILES = {
     "formatter.properties": "print.key=true\nkey.separator=\\ =>\\ \n",
     "topic.properties": "retention.bytes=1000000\ncleanup.policy=compact,delete\n",
     "group.properties": "group.id=other\n",
+    "consumer.properties": "group.protocol=consumer\n",
     "impatient.properties": "request.timeout.ms=500\ndefault.api.timeout.ms=500\n",
     "plan.csv": "plain,0,1\n",
     "plans.csv": "readers,plain,0,2\nfresh,plain,0,99\n",
