@@ -29,7 +29,7 @@ mod transactions;
 
 pub use catalog::{
     Catalog, ClientQuota, ConfigResource, ConfiguredResources, MAX_PARTITIONS, NewTopic, QuotaEntity, Topic,
-    TopicConfig, TopicRef, TopicSize, retention_seconds,
+    TopicConfig, TopicRef, TopicSize, TopicSummary, retention_seconds,
 };
 pub use cluster::{Cluster, Heartbeat, Leadership, Node, Slot, SlotLease, Slots, StalledSessions};
 pub use config::{AppendConfig, PostgresConfig, RetentionConfig, StoreConfig};
@@ -38,7 +38,7 @@ pub use conversion::Conversion;
 pub use database::{PoolUse, Tables};
 pub use error::{Backoff, StoreError};
 pub use groups::{
-    Committed, DeletedGroup, Groups, Lag, LiveGroup, NewOffset, OffsetCommit, OffsetQuery, PartitionHold,
+    Committed, DeletedGroup, GroupUpdate, Groups, Lag, LiveGroup, NewOffset, OffsetCommit, OffsetQuery, PartitionHold,
     RegisteredConsumer, Registration, StoredGroup, StoredOffset, StuckAhead,
 };
 pub use log::{

@@ -14,6 +14,9 @@ statements! {
     /// → configs of each subscription.
     client_metrics: "SELECT configs FROM {kafka_config} WHERE resource_type = 'client-metrics'";
 
+    /// → resource_name, configs of each group.
+    group_configs: "SELECT resource_name, configs FROM {kafka_config} WHERE resource_type = 'group'";
+
     /// One change at a time, because defaults of topics are in several rows and topics that are made go by them.
     lock_configs: "LOCK TABLE {kafka_config} IN SHARE ROW EXCLUSIVE MODE";
 

@@ -18,6 +18,15 @@ statements! {
     /// → the topics, by name.
     all_topics: "SELECT {columns} FROM {topic} WHERE kafka_deleted_at IS NULL ORDER BY topic_name";
 
+    /// ($1 a checksum) → checksum, names, ids, partition_counts of all topics; no row if the checksum is unchanged.
+    topic_summaries: "SELECT s.checksum, t.* \
+        FROM (SELECT coalesce(bit_xor(hashtextextended(topic_name || kafka_topic_id, partition_count)), 0) AS checksum \
+          FROM {topic} WHERE kafka_deleted_at IS NULL) s, \
+        LATERAL (SELECT coalesce(array_agg(topic_name::text), '{}') AS names, coalesce(array_agg(kafka_topic_id), '{}') AS ids, \
+            coalesce(array_agg(partition_count::int), '{}') AS partition_counts \
+          FROM {topic} WHERE kafka_deleted_at IS NULL AND s.checksum IS DISTINCT FROM $1::bigint) t \
+        WHERE s.checksum IS DISTINCT FROM $1::bigint";
+
     /// ($1 name, $2 partitions, $3 retention in seconds, $4 rows and $5 bytes at the most, $6 aggressive retention,
     /// $7 configuration) → the topic.
     create_topic: "INSERT INTO {topic} (topic_name, partition_count, retention_max_age_seconds, \

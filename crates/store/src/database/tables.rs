@@ -55,6 +55,7 @@ tables! {
     kafka_cluster,
     kafka_migration,
     kafka_group,
+    kafka_group_member,
     kafka_coordinator_slot,
     kafka_node,
     kafka_partition_lease,

@@ -3,6 +3,7 @@
 
 mod handle;
 mod leases;
+mod members;
 mod offsets;
 mod registrations;
 mod rows;
@@ -10,6 +11,7 @@ mod statements;
 
 pub use handle::Groups;
 pub use leases::PartitionHold;
+pub use members::GroupUpdate;
 pub use offsets::{Committed, Lag, LiveGroup, NewOffset, OffsetCommit, OffsetQuery, StoredOffset, StuckAhead};
 pub use registrations::{RegisteredConsumer, Registration};
 pub use rows::{DeletedGroup, StoredGroup};

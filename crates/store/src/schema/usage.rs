@@ -79,6 +79,7 @@ impl Schema {
         let own = [
             ("kafka_coordinator_slot", tables.kafka_coordinator_slot.as_str()),
             ("kafka_group", &tables.kafka_group),
+            ("kafka_group_member", &tables.kafka_group_member),
             ("kafka_node", &tables.kafka_node),
             ("kafka_partition", &tables.kafka_partition),
             ("kafka_partition_lease", &tables.kafka_partition_lease),

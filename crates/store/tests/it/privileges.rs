@@ -121,6 +121,25 @@ async fn drift_of_every_object_is_found_and_repaired() {
 }
 
 #[tokio::test]
+async fn an_upgrade_gives_the_member_table_the_privileges_of_the_group_table() {
+    let database = TestDatabase::new().await;
+    let mut sql = database.connection().await;
+    let role = create_role(&mut sql).await;
+    let before_v024 = format!(
+        "DROP TABLE queue.metadata_queue_kafka_group_member;
+         DELETE FROM queue.metadata_queue_kafka_migration m WHERE m::text LIKE '%V024\\_%';
+         GRANT SELECT, INSERT, DELETE, TRUNCATE ON queue.metadata_queue_kafka_group TO {role}"
+    );
+    run(&mut sql, &before_v024).await;
+    migrate(database.store()).await;
+    let granted = format!(
+        "SELECT privilege_type::text FROM information_schema.table_privileges \
+          WHERE table_name = 'metadata_queue_kafka_group_member' AND grantee = '{role}' ORDER BY 1"
+    );
+    assert_eq!(texts(&mut sql, &granted).await, ["DELETE", "INSERT", "SELECT"]);
+}
+
+#[tokio::test]
 async fn a_repair_keeps_deliberate_grants_and_other_programs_objects() {
     let database = TestDatabase::new().await;
     let mut sql = database.connection().await;

@@ -2,11 +2,13 @@
 
 mod groups;
 mod leases;
+mod members;
 mod offsets;
 mod registrations;
 
 use groups::GroupStatements;
 use leases::LeaseStatements;
+use members::MemberStatements;
 use offsets::OffsetStatements;
 use registrations::RegistrationStatements;
 
@@ -15,6 +17,7 @@ use crate::database::Tables;
 pub(super) struct Statements {
     pub(super) groups: GroupStatements,
     pub(super) leases: LeaseStatements,
+    pub(super) members: MemberStatements,
     pub(super) offsets: OffsetStatements,
     pub(super) registrations: RegistrationStatements,
 }
@@ -24,6 +27,7 @@ impl Statements {
         Statements {
             groups: GroupStatements::new(tables),
             leases: LeaseStatements::new(tables),
+            members: MemberStatements::new(tables),
             offsets: OffsetStatements::new(tables),
             registrations: RegistrationStatements::new(tables),
         }
