@@ -119,6 +119,8 @@ mod alter_partition_reassignments;
 mod alter_replica_log_dirs;
 mod alter_user_scram_credentials;
 pub(crate) mod api_versions;
+mod consumer_group_describe;
+mod consumer_group_heartbeat;
 mod create_acls;
 mod create_delegation_token;
 mod create_partitions;
@@ -238,6 +240,8 @@ apis! {
     DescribeProducers: describe_producers, OnePhase, 0..=0, NotLeaderOrFollower;
     DescribeTransactions: describe_transactions, OnePhase, 0..=0, CoordinatorNotAvailable;
     ListTransactions: list_transactions, OnePhase, 0..=2, CoordinatorNotAvailable;
+    ConsumerGroupHeartbeat: consumer_group_heartbeat, OnePhase, 0..=1, CoordinatorNotAvailable;
+    ConsumerGroupDescribe: consumer_group_describe, OnePhase, 0..=1, CoordinatorNotAvailable;
     // Clients ask for one only if there is the other, too (KIP-714).
     GetTelemetrySubscriptions: get_telemetry_subscriptions, OnePhase, 0..=0, RequestTimedOut;
     PushTelemetry: push_telemetry, OnePhase, 0..=0, RequestTimedOut;

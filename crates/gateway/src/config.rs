@@ -4,6 +4,7 @@
 //! [`Config::defaults`] and changes fields.
 
 mod authorizer;
+mod consumer_groups;
 mod contradiction;
 mod declared_topics;
 mod delegation_tokens;
@@ -30,6 +31,8 @@ use clap::Args;
 use store::StoreConfig;
 
 pub use authorizer::{Authorizer, AuthorizerConfig};
+pub use consumer_groups::ConsumerGroupsConfig;
+pub(crate) use consumer_groups::GroupOverride;
 pub use contradiction::Contradiction;
 pub use declared_topics::{DeclaredTopic, DeclaredTopicsConfig};
 pub use delegation_tokens::DelegationTokensConfig;

@@ -42,7 +42,7 @@ pub(crate) struct Shared {
     pub(crate) budgets: Budgets,
     pub(crate) admission: Admission,
     pub(crate) authenticator: Authenticator,
-    pub(crate) authorizer: Authorizer,
+    pub(crate) authorizer: Arc<Authorizer>,
     /// At least one.
     pub(crate) listeners: Vec<Arc<Listener>>,
     pub(crate) advertised_changed: tokio::sync::Notify,

@@ -20,8 +20,11 @@
 mod active_group;
 mod admin;
 mod clock;
+mod consumer_protocol;
+mod environment;
 mod expire;
 mod handle;
+mod load;
 mod lock;
 mod members;
 mod offsets;
@@ -31,6 +34,7 @@ mod slot;
 mod slots;
 mod stuck;
 mod timer;
+mod topic_snapshot;
 mod waiting;
 mod written;
 

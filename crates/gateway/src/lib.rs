@@ -27,6 +27,7 @@ mod metrics;
 mod net;
 mod periodic;
 mod quotas;
+mod re2;
 mod readiness;
 mod refusal;
 mod resolve;
@@ -258,7 +259,9 @@ fn secured(config: &ServerConfig) -> Result<TlsByListener, StartError> {
 fn compose(config: ServerConfig, store: Store, listeners: Vec<Arc<Listener>>, tls: TlsByListener) -> Shared {
     let shutdown = Shutdown::default();
     let membership = Membership::new(&config, store.cluster.clone(), &listeners);
-    let coordinator = Coordinator::new(&config.groups, store.clone(), membership.clone(), shutdown.clone());
+    let authorizer = Arc::new(Authorizer::new(&config.authorizer));
+    let coordinator =
+        Coordinator::new(&config, store.clone(), membership.clone(), authorizer.clone(), shutdown.clone());
     Shared {
         apis: api::APIS,
         metrics: Metrics::new(api::APIS, &config, store.clone(), coordinator.clone(), shutdown.clone()),
@@ -274,7 +277,7 @@ fn compose(config: ServerConfig, store: Store, listeners: Vec<Arc<Listener>>, tl
         advertised_changed: Default::default(),
         tls,
         authenticator: Authenticator::new(&config, store.security.clone()),
-        authorizer: Authorizer::new(&config.authorizer),
+        authorizer,
         resolver: Resolver::new(store.clone()),
         fetch_sessions: FetchSessionCache::new(config.limits.max_incremental_fetch_session_cache_slots),
         config,

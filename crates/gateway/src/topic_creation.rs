@@ -71,6 +71,7 @@ pub(crate) async fn create(
     let name = name.to_string();
     let new = NewTopic { name, partition_count, configs };
     let topic = ctx.shared.store.catalog.create_topic(&new).await?;
+    ctx.shared.coordinator.invalidate_environment();
     let (peer, principal) = (ctx.session.peer, ctx.session.principal());
     info!(topic = new.name, partitions = partition_count, %peer, %principal, "topic created");
     Ok(topic)

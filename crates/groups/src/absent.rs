@@ -30,11 +30,11 @@ pub fn leave(request: &LeaveRequest) -> LeaveReply {
     LeaveReply { error: None, members: request.members.iter().map(unknown).collect() }
 }
 
-/// `version` is OffsetCommit's. `Ok`: the commit makes a simple group.
-pub fn check_commit(version: i16, request: &CommitRequest) -> Result<(), GroupError> {
+/// `Ok`: the commit makes a simple group.
+pub fn check_commit(request: &CommitRequest) -> Result<(), GroupError> {
     if request.generation < 0 {
         Ok(())
-    } else if version >= 9 && !request.transactional {
+    } else if request.version >= 9 && !request.transactional {
         Err(GroupError::GroupIdNotFound)
     } else {
         Err(GroupError::IllegalGeneration)

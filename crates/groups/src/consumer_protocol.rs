@@ -1,23 +1,79 @@
 //! What consumers say in JoinGroup and SyncGroup (Kafka: `ConsumerProtocolSubscription.json` and
-//! `ConsumerProtocolAssignment.json`). Only the head is read, which is the same in every version; what follows (user
-//! data, owned partitions, generation, rack) is between the members.
+//! `ConsumerProtocolAssignment.json`). A classic group reads only the head, which is the same in every version. A
+//! consumer group, which assigns partitions to its classic members, also needs the remaining fields.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use bytes::{Buf, Bytes};
+use bytes::{Buf, BufMut, Bytes};
 
 /// The protocol type of Kafka's consumers: the only one whose bytes are ever parsed.
 pub(crate) const CONSUMER_PROTOCOL_TYPE: &str = "consumer";
 
+/// The newest version of both messages. Later versions can only append fields.
+const MAX_VERSION: i16 = 3;
+
+const MAX_TOPIC_NAME_BYTES: usize = 255;
+
+pub(crate) struct ClassicSubscription {
+    pub(crate) topics: BTreeSet<String>,
+    pub(crate) owned: Vec<(String, i32)>,
+    pub(crate) rack_id: Option<String>,
+}
+
+#[derive(Default)]
+pub(crate) struct ClassicAssignment {
+    pub(crate) partitions: Vec<(String, i32)>,
+    pub(crate) has_user_data: bool,
+}
+
+impl ClassicSubscription {
+    /// Returns `None` if a field of the subscription's version is malformed.
+    pub(crate) fn parse(metadata: &[u8]) -> Option<ClassicSubscription> {
+        let version = { metadata }.try_get_i16().ok()?;
+        let bytes = &mut { metadata };
+        let topics = read_topics(bytes)?;
+        skip_user_data(bytes)?;
+        let owned = if version >= 1 { read_count(bytes).and_then(|n| read_partitions(bytes, n))? } else { Vec::new() };
+        if version >= 2 {
+            let _generation = bytes.try_get_i32().ok()?;
+        }
+        let has_rack = version >= 3 && { *bytes }.try_get_i16().ok()? > 0;
+        let rack_id = if has_rack { Some(read_topic(bytes)?) } else { None };
+        Some(ClassicSubscription { topics, owned, rack_id })
+    }
+}
+
+impl ClassicAssignment {
+    /// Returns `None` if the assignment is malformed. An empty one has no partitions.
+    pub(crate) fn parse(mut bytes: &[u8]) -> Option<ClassicAssignment> {
+        if bytes.is_empty() {
+            return Some(ClassicAssignment::default());
+        }
+        let count = read_head(&mut bytes)?;
+        let partitions = read_partitions(&mut bytes, count)?;
+        Some(ClassicAssignment { partitions, has_user_data: skip_user_data(&mut bytes)? > 0 })
+    }
+}
+
+/// Encodes an assignment in the version of the member's subscription.
+pub(crate) fn encode_assignment(mut subscription: &[u8], partitions: &BTreeMap<&str, Vec<i32>>) -> Bytes {
+    let mut bytes = Vec::new();
+    bytes.put_i16(subscription.try_get_i16().unwrap_or(0).clamp(0, MAX_VERSION));
+    bytes.put_i32(partitions.len() as i32);
+    for (topic, indexes) in partitions {
+        bytes.put_i16(topic.len() as i16);
+        bytes.put_slice(topic.as_bytes());
+        bytes.put_i32(indexes.len() as i32);
+        indexes.iter().for_each(|index| bytes.put_i32(*index));
+    }
+    // No user data.
+    bytes.put_i32(-1);
+    bytes.into()
+}
+
 /// The topics of a subscription blob of protocol type `consumer`; `None` when it cannot be parsed.
 pub(crate) fn subscribed_topics(metadata: &Bytes) -> Option<BTreeSet<String>> {
-    let mut bytes = &metadata[..];
-    let count = read_head(&mut bytes)?;
-    let mut topics = BTreeSet::new();
-    for _ in 0..count {
-        topics.insert(read_topic(&mut bytes)?);
-    }
-    Some(topics)
+    read_topics(&mut &metadata[..])
 }
 
 /// The partitions of an assignment blob of protocol type `consumer`, none if it is empty; `None` when it cannot be
@@ -28,15 +84,38 @@ pub(crate) fn assigned_partitions(assignment: &[u8]) -> Option<Vec<(String, i32)
         return Some(Vec::new());
     }
     let count = read_head(&mut bytes)?;
-    let mut assigned = Vec::new();
+    read_partitions(&mut bytes, count)
+}
+
+fn read_topics(bytes: &mut &[u8]) -> Option<BTreeSet<String>> {
+    let count = read_head(bytes)?;
+    let mut topics = BTreeSet::new();
     for _ in 0..count {
-        let topic = read_topic(&mut bytes)?;
-        let partitions = read_count(&mut bytes)?;
-        for _ in 0..partitions {
-            assigned.push((topic.clone(), bytes.try_get_i32().ok()?));
+        topics.insert(read_topic(bytes)?);
+    }
+    Some(topics)
+}
+
+fn read_partitions(bytes: &mut &[u8], topic_count: usize) -> Option<Vec<(String, i32)>> {
+    let mut partitions = Vec::new();
+    for _ in 0..topic_count {
+        let topic = read_topic(bytes)?;
+        for _ in 0..read_count(bytes)? {
+            let index = bytes.try_get_i32().ok()?;
+            // No topic has such a name, and a copy for each partition would use far more memory than the request.
+            if topic.len() <= MAX_TOPIC_NAME_BYTES {
+                partitions.push((topic.clone(), index));
+            }
         }
     }
-    Some(assigned)
+    Some(partitions)
+}
+
+/// Returns the length of the user data, which is 0 if it is null.
+fn skip_user_data(bytes: &mut &[u8]) -> Option<usize> {
+    let length = usize::try_from(bytes.try_get_i32().ok()?).unwrap_or(0);
+    *bytes = bytes.get(length..)?;
+    Some(length)
 }
 
 /// A version (≥ 0) and the number of topics.

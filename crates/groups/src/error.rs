@@ -2,6 +2,8 @@
 
 use thiserror::Error;
 
+use crate::group_type::GroupType;
+
 /// Why a request was refused. Shown as Kafka's name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Error)]
 pub enum GroupError {
@@ -38,4 +40,49 @@ pub enum GroupError {
     FencedInstanceId,
     #[error("GROUP_SUBSCRIBED_TO_TOPIC")]
     GroupSubscribedToTopic,
+    #[error("INVALID_REQUEST")]
+    InvalidRequest,
+    #[error("UNSUPPORTED_VERSION")]
+    UnsupportedVersion,
+    /// The member must release its partitions and rejoin.
+    #[error("FENCED_MEMBER_EPOCH")]
+    FencedMemberEpoch,
+    /// The member must retry the offset request with the epoch of its next heartbeat response.
+    #[error("STALE_MEMBER_EPOCH")]
+    StaleMemberEpoch,
+    #[error("UNRELEASED_INSTANCE_ID")]
+    UnreleasedInstanceId,
+    #[error("UNSUPPORTED_ASSIGNOR")]
+    UnsupportedAssignor,
+    #[error("INVALID_REGULAR_EXPRESSION")]
+    InvalidRegularExpression,
+}
+
+/// An error with a message, for responses that have a field for one.
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+#[error("{error}: {message}")]
+pub struct Rejection {
+    pub error: GroupError,
+    pub message: String,
+}
+
+impl Rejection {
+    pub fn new(error: GroupError, message: impl Into<String>) -> Rejection {
+        Rejection { error, message: message.into() }
+    }
+
+    pub fn group_not_found(group_id: &str) -> Rejection {
+        Rejection::new(GroupError::GroupIdNotFound, format!("Group {group_id} not found."))
+    }
+
+    /// The group exists, but the request applies only to groups of the `expected` type.
+    pub fn wrong_group_type(group_id: &str, expected: GroupType) -> Rejection {
+        Rejection::new(GroupError::GroupIdNotFound, format!("Group {group_id} is not a {} group.", expected.name()))
+    }
+}
+
+impl From<Rejection> for GroupError {
+    fn from(rejection: Rejection) -> GroupError {
+        rejection.error
+    }
 }

@@ -3,15 +3,20 @@
 //! JoinGroup, SyncGroup, Heartbeat, LeaveGroup and the offsets' APIs name a group by its id alone, so every type of
 //! group answers each of them.
 
+mod consumer;
+
 use std::collections::BTreeSet;
 
 use crate::{
+    absent,
     classic::{ClassicGroup, DescribedGroup},
+    consumer::{ConsumerGroup, Environment},
+    consumer_protocol::CONSUMER_PROTOCOL_TYPE,
     error::GroupError,
     group_type::GroupType,
     listed_group::ListedGroup,
     outcome::{Outcome, Undo},
-    reply::{Awaiting, JoinToken, LeaveReply, Reply, SyncToken},
+    reply::{Awaiting, JoinReply, JoinToken, LeaveReply, Reply, SyncReply, SyncToken},
     request::{CommitRequest, HeartbeatRequest, JoinRequest, LeaveRequest, SyncRequest},
     settings::Settings,
     stored::StoredGroup,
@@ -22,6 +27,7 @@ use crate::{
 #[derive(Debug, Clone)]
 pub enum Group {
     Classic(ClassicGroup),
+    Consumer(ConsumerGroup),
 }
 
 impl Group {
@@ -32,9 +38,33 @@ impl Group {
 
     /// Goes on from what was saved last: same generation, members and assignment; every member has its whole
     /// session timeout to be heard of. Ask [`Group::wake_at`] for the first wake-up.
+    ///
+    /// A group that has member rows needs [`Group::restore_with_members`].
     pub fn restore(id: &str, settings: &Settings, stored: StoredGroup, now: Millis) -> Group {
+        Group::restore_with_members(id, settings, Environment::default(), stored, &[], now)
+    }
+
+    /// The same as [`Group::restore`], with the contents of the group's member rows.
+    pub fn restore_with_members(
+        id: &str,
+        settings: &Settings,
+        environment: Environment,
+        stored: StoredGroup,
+        members: &[Vec<u8>],
+        now: Millis,
+    ) -> Group {
         match stored {
             StoredGroup::Classic(stored) => Group::Classic(ClassicGroup::restore(id, settings, stored, now)),
+            StoredGroup::Consumer(stored) => {
+                Group::Consumer(ConsumerGroup::restore(id, settings, environment, &stored, members, now))
+            }
+        }
+    }
+
+    pub fn group_type(&self) -> GroupType {
+        match self {
+            Group::Classic(_) => GroupType::Classic,
+            Group::Consumer(_) => GroupType::Consumer,
         }
     }
 
@@ -42,6 +72,17 @@ impl Group {
     pub fn join(&mut self, now: Millis, token: JoinToken, request: JoinRequest) -> Outcome {
         match self {
             Group::Classic(group) => group.join(now, token, request).into(),
+            Group::Consumer(group) if group.is_empty() => match absent::join(&request) {
+                Some(refusal) => reply_now(Reply::Join(token, refusal)),
+                None => {
+                    *self = Group::classic(group.id(), group.settings(), now);
+                    self.join(now, token, request)
+                }
+            },
+            Group::Consumer(group) => {
+                let reply = Reply::Join(token, group.classic_join(now, &request));
+                Outcome { replies: vec![reply], ..self.finish_consumer_event(now) }
+            }
         }
     }
 
@@ -49,6 +90,9 @@ impl Group {
     pub fn sync(&mut self, now: Millis, token: SyncToken, request: SyncRequest) -> Outcome {
         match self {
             Group::Classic(group) => group.sync(now, token, request).into(),
+            Group::Consumer(group) => {
+                reply_now(Reply::Sync(token, group.classic_sync(now, &request).unwrap_or_else(SyncReply::error)))
+            }
         }
     }
 
@@ -56,16 +100,18 @@ impl Group {
     pub fn heartbeat(&mut self, now: Millis, request: &HeartbeatRequest) -> Result<(), GroupError> {
         match self {
             Group::Classic(group) => group.heartbeat(now, request),
+            Group::Consumer(group) => group.classic_heartbeat(now, request),
         }
     }
 
-    /// LeaveGroup. The reply is true whether or not the outcome can be saved.
+    /// LeaveGroup. In a classic group, the reply is true whether or not the outcome can be saved.
     pub fn leave(&mut self, now: Millis, request: LeaveRequest) -> (LeaveReply, Outcome) {
         match self {
             Group::Classic(group) => {
                 let (reply, outcome) = group.leave(now, request);
                 (reply, outcome.into())
             }
+            Group::Consumer(group) => (group.classic_leave(now, request), self.finish_consumer_event(now)),
         }
     }
 
@@ -74,6 +120,7 @@ impl Group {
     pub fn check_commit(&mut self, now: Millis, request: &CommitRequest) -> Result<(), GroupError> {
         match self {
             Group::Classic(group) => group.check_commit(now, request),
+            Group::Consumer(group) => group.check_commit(request),
         }
     }
 
@@ -82,6 +129,10 @@ impl Group {
     pub fn tick(&mut self, now: Millis) -> Outcome {
         match self {
             Group::Classic(group) => group.tick(now).into(),
+            Group::Consumer(group) => {
+                group.tick(now);
+                self.finish_consumer_event(now)
+            }
         }
     }
 
@@ -89,6 +140,7 @@ impl Group {
     pub fn pause(&mut self, length: Millis) {
         match self {
             Group::Classic(group) => group.pause(length),
+            Group::Consumer(group) => group.pause(length),
         }
     }
 
@@ -96,6 +148,7 @@ impl Group {
     pub fn wake_at(&self) -> Option<Millis> {
         match self {
             Group::Classic(group) => group.wake_at(),
+            Group::Consumer(group) => group.wake_at(),
         }
     }
 
@@ -103,6 +156,7 @@ impl Group {
     pub fn cancel(&mut self, now: Millis, request: Awaiting) -> Outcome {
         match self {
             Group::Classic(group) => group.cancel(now, request).into(),
+            Group::Consumer(_) => Outcome::default(),
         }
     }
 
@@ -111,12 +165,32 @@ impl Group {
     /// case; there is nothing to save.
     pub fn undo(&mut self, now: Millis, outcome: Outcome, error: GroupError) -> Vec<Reply> {
         let Outcome { mut replies, undo, .. } = outcome;
-        if let Some(undo) = undo {
-            *self = match undo {
-                Undo::Classic(undo) => Group::Classic(undo.take_back(now, &mut replies, error)),
-            };
+        match undo {
+            None => return replies,
+            Some(Undo::Classic(undo)) => {
+                *self = Group::Classic(undo.take_back(now, &mut replies, error));
+                return replies;
+            }
+            // The classic group's requests are still waiting.
+            Some(Undo::Upgrade(group)) => {
+                *self = Group::Classic(*group);
+                return Vec::new();
+            }
+            Some(Undo::Downgrade(mut group, journal)) => {
+                group.revert(now, journal);
+                *self = Group::Consumer(*group);
+            }
+            Some(Undo::Consumer(journal)) => {
+                if let Group::Consumer(group) = self {
+                    group.revert(now, journal);
+                }
+            }
         }
-        replies
+        let reject = |reply| match reply {
+            Reply::Join(token, _) => Reply::Join(token, JoinReply::error("", error)),
+            Reply::Sync(token, _) => Reply::Sync(token, SyncReply::error(error)),
+        };
+        replies.into_iter().map(reject).collect()
     }
 
     /// Ends the group here: it was deleted (`CoordinatorNotAvailable`) or another gateway coordinates it
@@ -125,6 +199,10 @@ impl Group {
     pub fn close(&mut self, error: GroupError) -> Vec<Reply> {
         match self {
             Group::Classic(group) => group.close(error),
+            Group::Consumer(group) => {
+                *self = Group::classic(group.id(), group.settings(), 0);
+                self.close(error)
+            }
         }
     }
 
@@ -132,6 +210,7 @@ impl Group {
     pub fn is_idle(&self) -> bool {
         match self {
             Group::Classic(group) => group.is_idle(),
+            Group::Consumer(group) => group.is_idle(),
         }
     }
 
@@ -139,6 +218,7 @@ impl Group {
     pub fn is_empty(&self) -> bool {
         match self {
             Group::Classic(group) => group.is_empty(),
+            Group::Consumer(group) => group.is_empty(),
         }
     }
 
@@ -146,19 +226,23 @@ impl Group {
     pub fn is_dead(&self) -> bool {
         match self {
             Group::Classic(group) => group.is_dead(),
+            Group::Consumer(_) => false,
         }
     }
 
+    /// The group epoch of a consumer group.
     pub fn generation(&self) -> i32 {
         match self {
             Group::Classic(group) => group.generation(),
+            Group::Consumer(group) => group.epoch(),
         }
     }
 
-    /// DescribeGroups.
+    /// DescribeGroups, which reports a group of another type than classic as `Dead`.
     pub fn describe(&self) -> DescribedGroup {
         match self {
             Group::Classic(group) => group.describe(),
+            Group::Consumer(group) => absent::describe(0, group.id(), false).0,
         }
     }
 
@@ -171,6 +255,12 @@ impl Group {
                 state: group.state().name(),
                 protocol_type: group.protocol_type().to_owned(),
             },
+            Group::Consumer(group) => ListedGroup {
+                group_id: group.id().to_owned(),
+                group_type: GroupType::Consumer,
+                state: group.state().name(),
+                protocol_type: CONSUMER_PROTOCOL_TYPE.to_owned(),
+            },
         }
     }
 
@@ -178,6 +268,8 @@ impl Group {
     pub fn check_delete(&self) -> Result<(), GroupError> {
         match self {
             Group::Classic(group) => group.check_delete(),
+            Group::Consumer(group) if group.is_empty() => Ok(()),
+            Group::Consumer(_) => Err(GroupError::NonEmptyGroup),
         }
     }
 
@@ -185,6 +277,7 @@ impl Group {
     pub fn check_offset_delete(&self) -> Result<(), GroupError> {
         match self {
             Group::Classic(group) => group.check_offset_delete(),
+            Group::Consumer(_) => Ok(()),
         }
     }
 
@@ -192,15 +285,22 @@ impl Group {
     pub fn check_offset_delete_of(&self, topic: &str) -> Result<(), GroupError> {
         match self {
             Group::Classic(group) => group.check_offset_delete_of(topic),
+            Group::Consumer(group) if group.is_subscribed_to(topic) => Err(GroupError::GroupSubscribedToTopic),
+            Group::Consumer(_) => Ok(()),
         }
     }
 
     /// Topics whose offsets do not expire, however old, since the group has members that read them; `None`: all
     /// topics, as long as it is not known which (KIP-211). The offsets of other topics expire as those of a simple
     /// group.
-    pub fn needed_topics(&self) -> Option<&BTreeSet<String>> {
+    pub fn needed_topics(&self) -> Option<BTreeSet<String>> {
         match self {
-            Group::Classic(group) => group.needed_topics(),
+            Group::Classic(group) => group.needed_topics().cloned(),
+            Group::Consumer(group) => group.needed_topics(),
         }
     }
+}
+
+fn reply_now(reply: Reply) -> Outcome {
+    Outcome { replies: vec![reply], ..Outcome::default() }
 }

@@ -5,6 +5,8 @@
 pub enum GroupType {
     /// JoinGroup and SyncGroup.
     Classic,
+    /// ConsumerGroupHeartbeat (KIP-848). Classic members can take part during a migration.
+    Consumer,
 }
 
 impl GroupType {
@@ -12,6 +14,7 @@ impl GroupType {
     pub const fn name(self) -> &'static str {
         match self {
             GroupType::Classic => "classic",
+            GroupType::Consumer => "consumer",
         }
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! # Decide, persist, answer
 //! Every event returns an [`Outcome`]. The caller
-//! 1. persists [`Outcome::save`] if there is one, while no other event reaches the same group,
+//! 1. persists [`Outcome::save`] and [`Outcome::members`], while no other event reaches the same group,
 //! 2. sends [`Outcome::replies`]: a [`JoinToken`] or [`SyncToken`] is the caller's handle of the request that is
 //!    answered,
 //! 3. calls [`Group::tick`] at [`Group::wake_at`], which every event may have changed.
@@ -16,10 +16,15 @@
 //!
 //! # Types of groups
 //! [`Group`] and [`StoredGroup`] tell the types apart, and nothing else does. Each type has a module of its own that
-//! knows nothing of the other types.
+//! knows nothing of the other types, except that `consumer` converts from and to the stored form of a classic group.
+//! `membership` and `assignor` hold the parts that all types with server-side assignment share. Such a group also takes
+//! an [`Environment`]: a snapshot of the topics, and its configuration.
 //!
 //! # What survives
-//! A [`StoredGroup`] is saved when a generation begins (before a member hears its number), when its assignment is
+//! A consumer group writes the rows of the members that an event changed, and its own row if its epochs changed. A failed
+//! write reverts the event.
+//!
+//! A classic group's [`StoredGroup`] is saved when a generation begins (before a member hears its number), when its assignment is
 //! known, when a static member got a new id in `Stable`, and when the group became empty. [`Group::restore`] goes on
 //! from there at the same generation, with fresh deadlines. Kafka saves only the last three; saving the first one as
 //! well keeps a number from being given out twice and a restarted static member from being fenced by its own
@@ -33,33 +38,47 @@
 //! on purpose, the comment there says so.
 
 pub mod absent;
+mod assignor;
 mod classic;
+mod consumer;
 mod consumer_protocol;
 mod error;
 mod group;
 mod group_type;
 mod listed_group;
+mod membership;
 mod outcome;
 mod owned_partition;
+mod partition;
 mod reply;
 mod request;
 mod settings;
 mod stored;
 mod time;
+mod topics;
 
 pub use self::{
+    assignor::Assignor,
     classic::{ClassicGroup, ClassicGroupState, DescribedGroup, DescribedMember},
-    error::GroupError,
+    consumer::{
+        ConsumerConfig, ConsumerGroup, ConsumerGroupState, ConsumerHeartbeatReply, ConsumerHeartbeatRequest,
+        DescribedConsumer, DescribedConsumerGroup, Environment, MigrationPolicy,
+    },
+    error::{GroupError, Rejection},
     group::Group,
     group_type::GroupType,
     listed_group::ListedGroup,
+    membership::MemberChanges,
     outcome::Outcome,
     owned_partition::OwnedPartition,
+    partition::Partition,
     reply::{Awaiting, JoinMember, JoinReply, JoinToken, LeaveReply, LeaveResult, Reply, SyncReply, SyncToken},
     request::{CommitRequest, HeartbeatRequest, JoinRequest, LeaveRequest, LeavingMember, Protocol, SyncRequest},
     settings::Settings,
     stored::{
         StoredClassicGroup, StoredClassicMember, StoredClassicProtocol, StoredClassicState, StoredError, StoredGroup,
+        StoredMembership,
     },
     time::Millis,
+    topics::{TopicMetadata, TopicPattern, TopicSource},
 };

@@ -29,6 +29,7 @@ impl ListedGroup {
         let is_in = |filter: &[String], own: &str| {
             filter.is_empty() || filter.iter().any(|name| name.eq_ignore_ascii_case(own))
         };
-        is_in(states, self.state) && is_in(types, self.group_type.name())
+        let states: Vec<String> = states.iter().map(|state| state.trim().to_owned()).collect();
+        is_in(&states, self.state) && is_in(types, self.group_type.name())
     }
 }

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use crate::{error::GroupError, settings::Settings};
+use crate::{error::GroupError, partition::Partition, settings::Settings};
 
 /// A protocol (an assignor, for consumers) that a member offers, with its opaque metadata (the subscription).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -109,12 +109,16 @@ pub struct LeavingMember {
 }
 
 /// The member that commits offsets: OffsetCommit 2–9, TxnOffsetCommit 0–4.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct CommitRequest {
     /// Empty: not a member (an administrator, or a consumer with assigned partitions).
     pub member_id: String,
     pub instance_id: Option<String>,
-    /// −1: not a member.
+    /// The member epoch in a consumer group. −1: not a member.
     pub generation: i32,
     pub transactional: bool,
+    /// The request's API version.
+    pub version: i16,
+    /// The partitions whose offsets are committed.
+    pub partitions: Vec<Partition>,
 }

@@ -2,20 +2,36 @@
 //! `testdata/stored/` holds a file of every form that a gateway has ever written.
 
 mod classic;
+mod membership;
 
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 pub(crate) use self::classic::VERSION as CLASSIC_VERSION;
-pub use self::classic::{StoredClassicGroup, StoredClassicMember, StoredClassicProtocol, StoredClassicState};
-use crate::{group_type::GroupType, owned_partition::OwnedPartition, time::Millis};
+pub use self::{
+    classic::{StoredClassicGroup, StoredClassicMember, StoredClassicProtocol, StoredClassicState},
+    membership::StoredMembership,
+};
+use crate::{
+    consumer_protocol::CONSUMER_PROTOCOL_TYPE, group_type::GroupType, owned_partition::OwnedPartition, time::Millis,
+};
 
-/// A completed generation, or an empty group.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[serde(tag = "type")]
+/// The state in a group's row.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum StoredGroup {
-    #[serde(rename = "classic")]
     Classic(StoredClassicGroup),
+    /// The members are stored in rows of their own.
+    Consumer(StoredMembership),
+}
+
+#[derive(Serialize)]
+#[serde(tag = "type", rename = "classic")]
+struct ClassicRow<'a> {
+    #[serde(flatten)]
+    group: &'a StoredClassicGroup,
+    /// Set if `group` is only a placeholder for a group of another type.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    actual: Option<membership::Actual>,
 }
 
 #[derive(Debug, Error)]
@@ -35,13 +51,20 @@ struct Head {
     #[serde(rename = "type")]
     group_type: Option<String>,
     version: u32,
+    actual: Option<membership::Actual>,
 }
 
 impl StoredGroup {
     /// # Errors
     /// As `serde_json`, to which these types give no reason.
     pub fn to_json(&self) -> Result<String, StoredError> {
-        Ok(serde_json::to_string(self)?)
+        let row = match self {
+            StoredGroup::Classic(group) => ClassicRow { group, actual: None },
+            StoredGroup::Consumer(group) => {
+                ClassicRow { group: &group.placeholder(), actual: Some(group.to_actual(GroupType::Consumer)?) }
+            }
+        };
+        Ok(serde_json::to_string(&row)?)
     }
 
     /// # Errors
@@ -55,18 +78,28 @@ impl StoredGroup {
         if head.version > CLASSIC_VERSION {
             return Err(StoredError::TooNew(head.version));
         }
-        Ok(StoredGroup::Classic(serde_json::from_str(json)?))
+        match head.actual.and_then(|actual| actual.into_membership(GroupType::Consumer)) {
+            Some(group) => Ok(StoredGroup::Consumer(group?)),
+            None => Ok(StoredGroup::Classic(serde_json::from_str(json)?)),
+        }
+    }
+
+    /// Stands in for a group that a newer gateway wrote, and protects it from changes while it has members.
+    pub fn placeholder(generation: i32, has_members: bool, now: Millis) -> StoredGroup {
+        StoredGroup::Classic(membership::placeholder(generation, has_members, now))
     }
 
     pub fn group_type(&self) -> GroupType {
         match self {
             StoredGroup::Classic(_) => GroupType::Classic,
+            StoredGroup::Consumer(_) => GroupType::Consumer,
         }
     }
 
     pub fn generation(&self) -> i32 {
         match self {
             StoredGroup::Classic(group) => group.generation,
+            StoredGroup::Consumer(group) => group.group_epoch,
         }
     }
 
@@ -74,12 +107,14 @@ impl StoredGroup {
     pub fn protocol_type(&self) -> &str {
         match self {
             StoredGroup::Classic(group) => group.protocol_type.as_deref().unwrap_or_default(),
+            StoredGroup::Consumer(_) => CONSUMER_PROTOCOL_TYPE,
         }
     }
 
     pub fn has_members(&self) -> bool {
         match self {
             StoredGroup::Classic(group) => !group.members.is_empty(),
+            StoredGroup::Consumer(group) => group.member_count > 0,
         }
     }
 
@@ -87,20 +122,23 @@ impl StoredGroup {
     pub fn state_since(&self) -> Millis {
         match self {
             StoredGroup::Classic(group) => group.state_since,
+            StoredGroup::Consumer(group) => group.updated_at,
         }
     }
 
-    /// The members know which partitions they own.
+    /// The row has the members' partitions.
     pub fn is_assigned(&self) -> bool {
         match self {
             StoredGroup::Classic(group) => group.state == StoredClassicState::Stable,
+            StoredGroup::Consumer(_) => false,
         }
     }
 
-    /// Empty unless the members know their assignment.
+    /// Empty unless the row has the members' partitions.
     pub fn owned_partitions(&self) -> Vec<OwnedPartition> {
         match self {
             StoredGroup::Classic(group) => group.owned_partitions(),
+            StoredGroup::Consumer(_) => Vec::new(),
         }
     }
 }

@@ -1,9 +1,9 @@
 use std::{
     collections::HashSet,
-    sync::{Arc, PoisonError, RwLock},
+    sync::{Arc, Mutex, PoisonError, RwLock},
 };
 
-use store::{Security, StoreError};
+use store::{Acl, Security, StoreError};
 use tracing::warn;
 
 use super::{
@@ -25,6 +25,8 @@ pub(crate) struct Authorizer {
     default: bool,
     /// `None` until they have been read.
     rules: RwLock<Option<Arc<Rules>>>,
+    /// The ACLs of `rules`, and how often they have changed.
+    loaded: Mutex<(HashSet<Acl>, u64)>,
     log_limit: LogLimit,
 }
 
@@ -35,6 +37,7 @@ impl Authorizer {
             super_users: config.super_users.iter().cloned().collect(),
             default: config.allow_everyone_if_no_acl_found,
             rules: RwLock::default(),
+            loaded: Mutex::default(),
             log_limit: LogLimit::default(),
         }
     }
@@ -54,10 +57,28 @@ impl Authorizer {
     /// As every statement. The rules stay as they were.
     pub(crate) async fn refresh(&self, security: &Security) -> Result<(), StoreError> {
         if self.is_on {
-            let rules = Arc::new(Rules::new(security.acls().await?));
-            *self.rules.write().unwrap_or_else(PoisonError::into_inner) = Some(rules);
+            let acls = security.acls().await?;
+            let (set, rules) = (acls.iter().cloned().collect(), Arc::new(Rules::new(acls)));
+            let mut loaded = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
+            let is_first = self.rules.write().unwrap_or_else(PoisonError::into_inner).replace(rules).is_none();
+            if is_first || loaded.0 != set {
+                *loaded = (set, loaded.1 + 1);
+            }
         }
         Ok(())
+    }
+
+    /// Increases whenever the ACLs change.
+    pub(crate) fn revision(&self) -> u64 {
+        self.loaded.lock().unwrap_or_else(PoisonError::into_inner).1
+    }
+
+    /// For a client that need not be connected, such as a group member with a pattern subscription.
+    pub(crate) fn may_describe_topic(&self, principal: &str, host: &str, topic: &str) -> bool {
+        let (asker, topic) = (Asker { principal, host }, Resource::Topic(topic));
+        !self.is_on
+            || self.super_users.contains(principal)
+            || self.rules().is_some_and(|rules| rules.judge(asker, Operation::Describe, topic).unwrap_or(self.default))
     }
 
     pub(super) fn allows(&self, session: &Session, operation: Operation, resource: Resource<'_>) -> bool {

@@ -19,8 +19,9 @@ use wire::ErrorCode;
 use super::entry::Api;
 use crate::{context::RequestContext, error::ApiError};
 
-/// Names of features and the level that each has, always: that of 4.0-IV3 (Kafka: `MetadataVersion`), and KIP-890's.
-pub(super) const FEATURES: [(&str, i16); 2] = [("metadata.version", 25), ("transaction.version", 2)];
+/// Names of features and the level that each has, always: KIP-848's, 4.0-IV3's (Kafka: `MetadataVersion`) and KIP-890's.
+pub(super) const FEATURES: [(&str, i16); 3] =
+    [("group.version", 1), ("metadata.version", 25), ("transaction.version", 2)];
 
 pub(super) async fn handle(
     ctx: &RequestContext,

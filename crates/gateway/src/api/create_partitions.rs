@@ -78,6 +78,7 @@ async fn add(
         return Ok(());
     }
     let grown = ctx.shared.store.catalog.grow_topic(&topic.name, asked.count).await;
+    ctx.shared.coordinator.invalidate_environment();
     if grown.map_err(|error| Refusal::from_store(ctx, &error))?.is_none() {
         let message = format!("topic {} already has at least {} partitions, or was deleted", topic.name, asked.count);
         return Err(Refusal::new(ErrorCode::InvalidPartitions, message));

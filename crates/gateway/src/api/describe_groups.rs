@@ -1,10 +1,10 @@
 //! DescribeGroups: state, protocol and members of groups.
 //!
 //! An unknown group is `Dead`, from v6 on with GROUP_ID_NOT_FOUND (KIP-1043). A group that only has
-//! offsets, also those of pgQueue's clients, is `Empty`.
+//! offsets, also those of pgQueue's clients, is `Empty`. A consumer protocol group is reported like an unknown one.
 
 use futures::FutureExt;
-use groups::DescribedMember;
+use groups::{DescribedMember, Rejection};
 use kafka_protocol::{
     messages::{
         DescribeGroupsRequest, DescribeGroupsResponse, GroupId,
@@ -14,7 +14,10 @@ use kafka_protocol::{
 };
 use wire::ErrorCode;
 
-use super::{group_fields::text, side_by_side::side_by_side};
+use super::{
+    group_fields::{error_message, text},
+    side_by_side::side_by_side,
+};
 use crate::{
     acl::{Operation, Resource},
     context::RequestContext,
@@ -48,7 +51,7 @@ async fn describe(
         return failed(version, group_id, code);
     }
     let group = match ctx.shared.coordinator.describe(version, group_id).await {
-        Ok((group, error)) => described(version, group, group_error_or_none(error)),
+        Ok((group, error)) => described(version, group, error),
         Err(error) => failed(version, group_id, ctx.code(&error)),
     };
     let is_asked = version >= 3 && request.include_authorized_operations;
@@ -60,7 +63,7 @@ pub(super) fn error_response(version: i16, request: &DescribeGroupsRequest, code
     DescribeGroupsResponse::default().with_groups(groups)
 }
 
-fn described(version: i16, group: groups::DescribedGroup, code: ErrorCode) -> DescribedGroup {
+fn described(version: i16, group: groups::DescribedGroup, rejection: Option<Rejection>) -> DescribedGroup {
     let member = |member: DescribedMember| {
         DescribedGroupMember::default()
             .with_member_id(text(member.member_id))
@@ -71,8 +74,8 @@ fn described(version: i16, group: groups::DescribedGroup, code: ErrorCode) -> De
             .with_member_assignment(member.assignment)
     };
     DescribedGroup::default()
-        .with_error_code(code.code())
-        .with_error_message(message(version, &group.group_id, code))
+        .with_error_code(group_error_or_none(rejection.as_ref().map(|rejection| rejection.error)).code())
+        .with_error_message(rejection.map(|rejection| error_message(rejection.message)))
         .with_group_id(GroupId(text(group.group_id)))
         .with_group_state(StrBytes::from_static_str(group.state.name()))
         .with_protocol_type(text(group.protocol_type))
@@ -83,17 +86,6 @@ fn described(version: i16, group: groups::DescribedGroup, code: ErrorCode) -> De
 fn failed(version: i16, group_id: &GroupId, code: ErrorCode) -> DescribedGroup {
     DescribedGroup::default()
         .with_error_code(code.code())
-        .with_error_message(message(version, group_id, code))
+        .with_error_message((version >= MESSAGES).then(|| StrBytes::from_static_str(code.message())))
         .with_group_id(group_id.clone())
-}
-
-/// Kafka's words for an unknown group, which its tools print.
-fn message(version: i16, group_id: &str, code: ErrorCode) -> Option<StrBytes> {
-    let message = match code {
-        _ if version < MESSAGES => return None,
-        ErrorCode::None => return None,
-        ErrorCode::GroupIdNotFound => text(format!("Group {group_id} not found.")),
-        _ => StrBytes::from_static_str(code.message()),
-    };
-    Some(message)
 }

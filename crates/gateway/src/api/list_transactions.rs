@@ -11,7 +11,6 @@ use kafka_protocol::{
     },
     protocol::StrBytes,
 };
-use regex::Regex;
 use store::DescribedTransaction;
 use wire::ErrorCode;
 
@@ -19,6 +18,7 @@ use crate::{
     acl::{Operation, Resource},
     context::RequestContext,
     error::ApiError,
+    re2,
 };
 
 /// Kafka: `org.apache.kafka.coordinator.transaction.TransactionState`.
@@ -40,7 +40,7 @@ pub(super) async fn handle(
 ) -> Result<ListTransactionsResponse, ApiError> {
     let pattern = match &request.transactional_id_pattern {
         // The whole id must match, and an empty pattern is none.
-        Some(pattern) if !pattern.is_empty() => match Regex::new(&format!("^(?:{})$", pattern.as_str())) {
+        Some(pattern) if !pattern.is_empty() => match re2::compile(pattern) {
             Ok(pattern) => Some(pattern),
             Err(_) => return Ok(error_response(version, request, ErrorCode::InvalidRegularExpression)),
         },

@@ -7,7 +7,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use groups::CommitRequest;
+use groups::{CommitRequest, Partition};
 use kafka_protocol::messages::{
     OffsetCommitRequest, OffsetCommitResponse,
     offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic},
@@ -39,11 +39,13 @@ pub(super) async fn handle(
 ) -> Result<OffsetCommitResponse, ApiError> {
     ctx.client().authorize(Operation::Read, Resource::Group(&request.group_id))?;
     ctx.shared.coordinator.check_owned(&request.group_id)?;
-    let commit = CommitRequest {
+    let mut commit = CommitRequest {
         member_id: request.member_id.to_string(),
         instance_id: optional(&request.group_instance_id),
         generation: request.generation_id_or_member_epoch,
         transactional: false,
+        version,
+        partitions: Vec::new(),
     };
     let names = request.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|partition| partition.partition_index);
@@ -56,16 +58,22 @@ pub(super) async fn handle(
         for partition in asked.partitions.iter().filter(|partition| refusal(partition, max_metadata).is_none()) {
             if let Ok(key) = topic.partition(partition.partition_index) {
                 offsets.insert(key, new_offset(version, request, partition));
+                commit.partitions.push(Partition { topic_id: topic.topic()?.topic_id, index: key.partition_id });
             }
         }
     }
     if version >= TRACKS_EPOCHS && commit.generation >= 0 {
         rewind_truncated(ctx, &request.group_id, &mut offsets).await?;
     }
-    let committed = ctx.shared.coordinator.commit(version, &request.group_id, &commit, &offsets).await?;
-    let told = |partition: &OffsetCommitRequestPartition, key| match refusal(partition, max_metadata) {
-        Some(code) => code,
-        None => match committed.get(&key) {
+    let committed = ctx.shared.coordinator.commit(&request.group_id, &commit, &offsets).await;
+    // Partitions that do not exist or are not authorized keep their own error when the group rejects the commit.
+    let committed = match committed {
+        Err(ApiError::Code(code)) => Err(code),
+        committed => Ok(committed?),
+    };
+    let told = |partition: &OffsetCommitRequestPartition, key| match (&committed, refusal(partition, max_metadata)) {
+        (&Err(code), _) | (_, Some(code)) => code,
+        (Ok(committed), None) => match committed.get(&key) {
             Some(Committed::Stored { .. }) => ErrorCode::None,
             Some(Committed::UnknownPartition) | None => ErrorCode::UnknownTopicOrPartition,
         },

@@ -39,6 +39,8 @@ const BATCHED: i16 = 8;
 const GROUP_ERROR: i16 = 2;
 /// First version with leader epochs.
 const LEADER_EPOCHS: i16 = 5;
+/// First version that can name a member of a consumer protocol group.
+const MEMBER_EPOCH: i16 = 9;
 
 /// First version whose topics have ids instead of names.
 const BY_ID: i16 = 10;
@@ -46,6 +48,8 @@ const BY_ID: i16 = 10;
 /// What is asked about one group, in the shape of the newest version.
 struct Asked<'a> {
     group_id: &'a GroupId,
+    /// The ID and epoch of a consumer protocol member (v9 and later).
+    member: Option<(Option<&'a str>, i32)>,
     /// `None`: all.
     topics: Option<Vec<AskedTopic<'a>>>,
 }
@@ -86,20 +90,25 @@ fn asked(version: i16, request: &OffsetFetchRequest) -> Vec<Asked<'_>> {
             let topics = topics.iter();
             topics.map(|t| AskedTopic { name: &t.name, id: Uuid::nil(), partitions: &t.partition_indexes }).collect()
         });
-        return vec![Asked { group_id: &request.group_id, topics }];
+        return vec![Asked { group_id: &request.group_id, member: None, topics }];
     }
     let groups = request.groups.iter().map(|group| {
         let topics = group.topics.as_ref().map(|topics| {
             let topics = topics.iter();
             topics.map(|t| AskedTopic { name: &t.name, id: t.topic_id, partitions: &t.partition_indexes }).collect()
         });
-        Asked { group_id: &group.group_id, topics }
+        let names_member = version >= MEMBER_EPOCH && (group.member_id.is_some() || group.member_epoch >= 0);
+        let member = names_member.then(|| (group.member_id.as_deref(), group.member_epoch));
+        Asked { group_id: &group.group_id, member, topics }
     });
     groups.collect()
 }
 
 async fn fetch(ctx: &RequestContext, version: i16, asked: &Asked<'_>, stable: bool) -> Result<Answer, ApiError> {
     ctx.client().authorize(Operation::Describe, Resource::Group(asked.group_id))?;
+    if let Some((member_id, epoch)) = asked.member {
+        ctx.shared.coordinator.check_offset_fetch(asked.group_id, member_id, epoch).await?;
+    }
     // First: what is committed meanwhile is then told as unstable, and never the offset before.
     let pending = match stable {
         true => ctx.shared.store.transactions.pending_offsets(asked.group_id).await?,

@@ -53,7 +53,7 @@ fn first_error(response: &ResponseKind) -> ErrorCode {
             SaslHandshake SaslAuthenticate JoinGroup Heartbeat SyncGroup ListGroups ApiVersions InitProducerId
             AddOffsetsToTxn EndTxn DescribeAcls CreateDelegationToken RenewDelegationToken ExpireDelegationToken
             DescribeDelegationToken ListPartitionReassignments DescribeClientQuotas UpdateFeatures DescribeCluster
-            ListTransactions GetTelemetrySubscriptions PushTelemetry ListConfigResources;
+            ListTransactions GetTelemetrySubscriptions PushTelemetry ListConfigResources ConsumerGroupHeartbeat;
         Produce: [responses partition_responses];
         AlterUserScramCredentials: [results];
         Fetch: error_code [responses partitions];
@@ -64,6 +64,7 @@ fn first_error(response: &ResponseKind) -> ErrorCode {
         FindCoordinator: error_code [coordinators];
         LeaveGroup: error_code [members];
         DescribeGroups: [groups];
+        ConsumerGroupDescribe: [groups];
         CreateTopics: [topics];
         DeleteTopics: [responses];
         DeleteRecords: [topics partitions];

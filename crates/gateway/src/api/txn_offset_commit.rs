@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use groups::CommitRequest;
+use groups::{CommitRequest, Partition};
 use kafka_protocol::messages::{
     TxnOffsetCommitRequest, TxnOffsetCommitResponse,
     txn_offset_commit_request::{TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic},
@@ -37,11 +37,13 @@ pub(super) async fn handle(
         return Ok(error_response(version, request, ErrorCode::InvalidGroupId));
     }
     ctx.shared.coordinator.check_owned(&request.group_id)?;
-    let commit = CommitRequest {
+    let mut commit = CommitRequest {
         member_id: request.member_id.to_string(),
         instance_id: optional(&request.group_instance_id),
         generation: request.generation_id,
         transactional: true,
+        version,
+        partitions: Vec::new(),
     };
     let names = request
         .topics
@@ -59,7 +61,12 @@ pub(super) async fn handle(
         };
         let mut refused = Vec::with_capacity(asked.partitions.len());
         for partition in &asked.partitions {
-            refused.push(refusal(partition).map(|key| drop(offsets.insert(key, new_offset(partition)))).err());
+            let key = refusal(partition);
+            if let Ok(key) = key {
+                offsets.insert(key, new_offset(partition));
+                commit.partitions.push(Partition { topic_id: topic.topic()?.topic_id, index: key.partition_id });
+            }
+            refused.push(key.err());
         }
         codes.push(refused);
     }
@@ -94,7 +101,7 @@ async fn keep(
     {
         return Ok(Err(error));
     }
-    ctx.shared.coordinator.commit_later(version, commit, pending).await
+    ctx.shared.coordinator.commit_later(commit, pending).await
 }
 
 pub(super) fn error_response(

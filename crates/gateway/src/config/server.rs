@@ -3,9 +3,9 @@ use std::{collections::BTreeMap, net::SocketAddr};
 use clap::Args;
 
 use super::{
-    Addresses, AuthorizerConfig, ByListener, ClientAuth, Contradiction, GroupsConfig, HostPort, LimitsConfig,
-    ListenAddress, ListenerConfig, ListenerSecurity, MaintenanceConfig, Mechanism, SaslConfig, SecurityProtocol,
-    TlsConfig, TopicsConfig, TransactionsConfig, listeners::Listeners,
+    Addresses, AuthorizerConfig, ByListener, ClientAuth, ConsumerGroupsConfig, Contradiction, GroupsConfig, HostPort,
+    LimitsConfig, ListenAddress, ListenerConfig, ListenerSecurity, MaintenanceConfig, Mechanism, SaslConfig,
+    SecurityProtocol, TlsConfig, TopicsConfig, TransactionsConfig, listeners::Listeners,
 };
 
 /// Everything but the store: the ports, and what is served on them. Where Apache Kafka has an option too, its name
@@ -107,6 +107,9 @@ pub struct ServerConfig {
     pub groups: GroupsConfig,
 
     #[command(flatten)]
+    pub consumer_groups: ConsumerGroupsConfig,
+
+    #[command(flatten)]
     pub transactions: TransactionsConfig,
 
     #[command(flatten)]
@@ -178,6 +181,7 @@ impl ServerConfig {
         }
         self.sasl.oauth_bearer.check(self.enables_oauth_bearer())?;
         self.groups.check()?;
+        self.consumer_groups.check()?;
         self.limits.check()
     }
 }

@@ -1,12 +1,12 @@
 //! Carrying out what a client changes: each resource by itself, as a whole or not at all.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use store::{ConfigResource, StoreError, TopicRef};
 use tracing::info;
 use wire::{ErrorCode, TopicName};
 
-use super::{advertised, change::Changes, kind::Kind};
+use super::{advertised, change::Changes, group, kind::Kind};
 use crate::{
     acl::{Client, Operation, Resource},
     context::RequestContext,
@@ -74,11 +74,22 @@ async fn alter_one(ctx: &RequestContext, alteration: Alteration<'_>, validate_on
     }
     let catalog = &ctx.shared.store.catalog;
     let from_store = |error: StoreError| Refusal::from_store(ctx, &error);
+    let apply = |present: &BTreeMap<String, String>| {
+        let configs = changes.apply(kind, present)?;
+        if kind == Kind::Group {
+            let checked = group::check_limits(&configs, &ctx.shared.config.consumer_groups);
+            checked.map_err(|reason| Refusal::new(ErrorCode::InvalidConfig, reason))?;
+        }
+        Ok::<_, Refusal>(configs)
+    };
     if validate_only {
         let present = catalog.configs(&[resource]).await.map_err(from_store)?;
-        return changes.apply(kind, &present.into_iter().next().unwrap_or_default()).map(drop);
+        return apply(&present.into_iter().next().unwrap_or_default()).map(drop);
     }
-    catalog.alter_configs(resource, |present| changes.apply(kind, present)).await.map_err(from_store)??;
+    catalog.alter_configs(resource, apply).await.map_err(from_store)??;
+    if kind == Kind::Group {
+        ctx.shared.coordinator.invalidate_environment();
+    }
     if kind == Kind::ClientMetrics {
         ctx.shared.metrics.clients.refresh(catalog).await.map_err(from_store)?;
     }

@@ -11,7 +11,7 @@ use super::{
     group, topic,
 };
 use crate::{
-    config::{Config, ServerConfig},
+    config::{Config, ConsumerGroupsConfig, ServerConfig},
     context::Shared,
 };
 
@@ -146,13 +146,17 @@ pub(crate) fn cluster_entries(brokers: &BrokerConfigs<'_>) -> Vec<Entry> {
 }
 
 /// All configurations of a group on which these are set.
-pub(crate) fn group_entries(set: &Configs) -> Vec<Entry> {
+pub(crate) fn group_entries(set: &Configs, options: &ConsumerGroupsConfig) -> Vec<Entry> {
+    let overrides = options.overrides();
     let entry = |def: &'static ConfigDef| {
         let own =
             set.get(def.name).map(|value| Synonym { name: def.name, value: def.told(value), source: Source::Group });
         let name = def.broker_name.unwrap_or(def.name);
         let default = Synonym { name, value: def.default.to_owned(), source: Source::Default };
-        Entry::new(def.name, def, own.into_iter().chain([default]).collect())
+        let option = overrides.iter().find(|option| option.name == def.name).map(|option| option.default.to_string());
+        let option = option.filter(|value| value != def.default);
+        let option = option.map(|value| Synonym { name, value, source: Source::StaticBroker });
+        Entry::new(def.name, def, own.into_iter().chain(option).chain([default]).collect())
     };
     group::ALL.iter().map(entry).collect()
 }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use groups::{DescribedGroup, GroupError, GroupType, ListedGroup, absent};
+use groups::{DescribedGroup, GroupError, GroupType, ListedGroup, Rejection, absent};
 use store::DeletedGroup;
 use wire::ErrorCode;
 
@@ -15,11 +15,17 @@ impl Coordinator {
         self: &Arc<Self>,
         version: i16,
         group_id: &str,
-    ) -> Result<(DescribedGroup, Option<GroupError>), ApiError> {
+    ) -> Result<(DescribedGroup, Option<Rejection>), ApiError> {
         if let Some(locked) = self.lock(group_id).await? {
-            return Ok((locked.state.group.describe(), None));
+            let group = &locked.state.group;
+            if group.group_type() == GroupType::Classic {
+                return Ok((group.describe(), None));
+            }
+            let (dead, error) = absent::describe(version, group_id, false);
+            return Ok((dead, error.map(|_| Rejection::wrong_group_type(group_id, GroupType::Classic))));
         }
-        Ok(absent::describe(version, group_id, self.has_offsets(group_id).await?))
+        let (group, error) = absent::describe(version, group_id, self.has_offsets(group_id).await?);
+        Ok((group, error.map(|_| Rejection::group_not_found(group_id))))
     }
 
     /// ListGroups: the groups that are coordinated here.

@@ -6,7 +6,7 @@ use groups::Millis;
 use tokio::time::Instant;
 
 /// Milliseconds since 1970 that never go backwards.
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 pub(super) struct MonotonicClock {
     start: Instant,
     start_ms: Millis,

@@ -48,7 +48,7 @@ impl Coordinator {
             let state = active.lock().await;
             let group = &state.group;
             if !state.is_dropped && !group.is_empty() {
-                let needed_topics = group.needed_topics().cloned();
+                let needed_topics = group.needed_topics();
                 live.push(LiveGroup { group: active.id.clone(), generation: group.generation(), needed_topics });
             }
         }

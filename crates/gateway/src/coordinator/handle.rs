@@ -9,8 +9,10 @@ use store::{Groups, Registration, Store, StuckAhead};
 use tokio::sync::Notify;
 use wire::ErrorCode;
 
-use super::{active_group::ActiveGroup, clock::MonotonicClock, slot::SlotGroups, written::Written};
-use crate::{config::GroupsConfig, membership::Membership, net::shutdown::Shutdown};
+use super::{
+    active_group::ActiveGroup, clock::MonotonicClock, environment::EnvironmentCache, slot::SlotGroups, written::Written,
+};
+use crate::{acl::Authorizer, config::ServerConfig, membership::Membership, net::shutdown::Shutdown};
 
 /// The groups of one gateway.
 #[derive(Debug)]
@@ -19,6 +21,7 @@ pub(crate) struct Coordinator {
     pub(super) membership: Arc<Membership>,
     pub(super) shutdown: Shutdown,
     pub(super) settings: Settings,
+    pub(super) environments: EnvironmentCache,
     pub(super) offsets_retention: Duration,
     pub(super) clock: MonotonicClock,
     /// The slots that are served, by number.
@@ -34,17 +37,19 @@ pub(crate) struct Coordinator {
 
 impl Coordinator {
     pub(crate) fn new(
-        config: &GroupsConfig,
+        config: &ServerConfig,
         store: Store,
         membership: Arc<Membership>,
+        authorizer: Arc<Authorizer>,
         shutdown: Shutdown,
     ) -> Arc<Self> {
         Arc::new(Self {
             store,
             membership,
             shutdown,
-            settings: config.settings(),
-            offsets_retention: Duration::from_secs(u64::from(config.offsets_retention_minutes) * 60),
+            settings: config.groups.settings(),
+            environments: EnvironmentCache::new(config.consumer_groups.clone(), authorizer),
+            offsets_retention: Duration::from_secs(u64::from(config.groups.offsets_retention_minutes) * 60),
             clock: MonotonicClock::new(),
             slots: RwLock::default(),
             to_register: Mutex::default(),

@@ -2,12 +2,13 @@
 
 use std::{sync::Arc, time::Duration};
 
-use groups::Millis;
+use groups::{GroupError, Millis, Outcome};
 use tokio::{sync::OwnedMutexGuard, time::Instant};
 use wire::ErrorCode;
 
 use super::{
     active_group::{ActiveGroup, ActiveState, Wake},
+    clock::MonotonicClock,
     handle::Coordinator,
     slot::{Found, SlotGroups},
 };
@@ -25,18 +26,29 @@ pub(super) struct LockedGroup {
     since: Instant,
     /// It was not made for this use.
     pub(super) existed: bool,
+    /// The outcome that is being written.
+    pub(super) unsaved: Option<(Outcome, MonotonicClock)>,
 }
 
 impl LockedGroup {
     /// A group that was in memory before; by now it may be dropped.
     pub(super) async fn again(slot: Arc<SlotGroups>, group: Arc<ActiveGroup>) -> Self {
         let state = group.lock().await;
-        Self { slot, group, state, since: Instant::now(), existed: true }
+        Self { slot, group, state, since: Instant::now(), existed: true, unsaved: None }
+    }
+
+    /// Reverts the event that was being written. Its requests receive `error`.
+    pub(super) fn revert_unsaved(&mut self, error: GroupError) {
+        if let Some((outcome, clock)) = self.unsaved.take() {
+            let replies = self.state.group.undo(clock.now(), outcome, error);
+            self.state.waiting.answer(replies);
+        }
     }
 }
 
 impl Drop for LockedGroup {
     fn drop(&mut self) {
+        self.revert_unsaved(GroupError::CoordinatorNotAvailable);
         let state = &mut *self.state;
         if state.is_dropped {
             return;
@@ -89,8 +101,9 @@ impl Coordinator {
         if is_new {
             self.start_timer(slot.clone(), group.clone());
         }
-        let state = group.lock().await;
-        let locked = LockedGroup { slot, group, state, since: Instant::now(), existed };
+        let mut state = group.lock().await;
+        state.group.set_environment(|| self.environments.get(&group.id));
+        let locked = LockedGroup { slot, group, state, since: Instant::now(), existed, unsaved: None };
         // The mutex may have been waited for until the lease was over.
         let is_owned = self.membership.slot_of(&locked.group.id) == Ok(locked.slot.lease);
         (is_owned && !locked.state.is_dropped).then_some(locked)

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use groups::{
-    Awaiting, GroupError, HeartbeatRequest, JoinReply, JoinRequest, LeaveReply, LeaveRequest, SyncReply, SyncRequest,
-    absent,
+    Awaiting, GroupError, GroupType, HeartbeatRequest, JoinReply, JoinRequest, LeaveReply, LeaveRequest, SyncReply,
+    SyncRequest, absent,
 };
 use tokio::sync::oneshot::Receiver;
 use tokio_util::sync::CancellationToken;
@@ -29,6 +29,10 @@ impl Coordinator {
                 None => return Ok(refusal),
             },
         };
+        if locked.state.group.group_type() == GroupType::Consumer && !locked.state.group.is_empty() {
+            self.membership.within_lease(self.environments.refresh(&self.store.catalog)).await?;
+            locked.state.group.set_environment(|| self.environments.get(group_id));
+        }
         let (token, reply) = locked.state.waiting.join();
         let outcome = locked.state.group.join(self.clock.now(), token, request);
         self.carry_out(&mut locked, outcome).await;
@@ -76,9 +80,13 @@ impl Coordinator {
     /// LeaveGroup.
     pub(crate) async fn leave(self: &Arc<Self>, group_id: &str, request: LeaveRequest) -> Result<LeaveReply, ApiError> {
         let Some(mut locked) = self.lock_named(group_id).await? else { return Ok(absent::leave(&request)) };
+        let is_classic = locked.state.group.group_type() == GroupType::Classic;
         let (reply, outcome) = locked.state.group.leave(self.clock.now(), request);
-        self.carry_out(&mut locked, outcome).await;
-        Ok(reply)
+        match self.apply(&mut locked, outcome).await {
+            // A consumer group keeps the members if their removal cannot be saved.
+            Err(error) if !is_classic => Err(error.into()),
+            _ => Ok(reply),
+        }
     }
 
     /// The id of a group that has members is not empty, while offsets alone may be stored under an empty one

@@ -20,23 +20,21 @@ impl Coordinator {
     /// begins between the check and the write.
     pub(crate) async fn commit(
         self: &Arc<Self>,
-        version: i16,
         group_id: &str,
         request: &CommitRequest,
         offsets: &BTreeMap<PartitionKey, NewOffset>,
     ) -> Result<BTreeMap<PartitionKey, Committed>, ApiError> {
-        let locked = self.lock_for_commit(version, group_id, request).await?;
+        let locked = self.lock_for_commit(group_id, request).await?;
         self.store_offsets(&locked, request, offsets).await
     }
 
     /// TxnOffsetCommit. Which member may commit is decided now, not when the transaction ends (KIP-447).
     pub(crate) async fn commit_later(
         self: &Arc<Self>,
-        version: i16,
         request: &CommitRequest,
         pending: &PendingOffsets<'_>,
     ) -> Result<Result<(), TransactionError>, ApiError> {
-        let locked = self.lock_for_commit(version, pending.group, request).await?;
+        let locked = self.lock_for_commit(pending.group, request).await?;
         let pending = PendingOffsets { slot: Some(locked.slot.lease), ..*pending };
         let keep = async { Ok::<_, StoreError>(self.store.transactions.keep_offsets(&pending).await) };
         match self.membership.within_lease(keep).await? {
@@ -51,11 +49,10 @@ impl Coordinator {
 
     async fn lock_for_commit(
         self: &Arc<Self>,
-        version: i16,
         group_id: &str,
         request: &CommitRequest,
     ) -> Result<LockedGroup, ApiError> {
-        let mut locked = match absent::check_commit(version, request) {
+        let mut locked = match absent::check_commit(request) {
             Ok(()) => self.lock_or_make(group_id).await?,
             Err(refusal) => match self.lock(group_id).await? {
                 Some(locked) => locked,

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use groups::StoredGroup;
+use groups::OwnedPartition;
 use store::{PartitionHold, PartitionKey, Registration, SlotLease, StoreError};
 use tokio::time::{Instant, timeout};
 use tracing::debug;
@@ -66,17 +66,10 @@ impl Coordinator {
                 continue;
             };
             if let Some(saved) = state.saved.as_ref().filter(|_| !state.is_dropped) {
-                owned.extend(owned_by(&group.id, saved));
+                owned.extend(owned_by(&group.id, state.group.owned_partitions(saved)));
             }
         }
         owned
-    }
-
-    /// Keeps pgQueue's workers of the group off what a new generation assigns to its members.
-    pub(super) async fn lease_assigned(&self, group_id: &str, stored: &StoredGroup) -> Result<(), StoreError> {
-        let owned: Vec<Owned> = owned_by(group_id, stored).collect();
-        let partitions = self.partition_keys(&owned).await?;
-        self.store.groups.hold_partitions(&self.holds(&owned, &partitions)).await
     }
 
     /// The last member left: workers need not wait for the leases to run out.
@@ -90,7 +83,7 @@ impl Coordinator {
         }
     }
 
-    async fn partition_keys<'a>(
+    pub(super) async fn partition_keys<'a>(
         &self,
         owned: &'a [Owned],
     ) -> Result<HashMap<(&'a str, i32), PartitionKey>, StoreError> {
@@ -110,7 +103,7 @@ impl Coordinator {
 
     /// A member's session begins anew when another gateway takes its group over, so its leases last
     /// until that has happened.
-    fn holds<'a>(
+    pub(super) fn holds<'a>(
         &self,
         owned: &'a [Owned],
         partitions: &HashMap<(&'a str, i32), PartitionKey>,
@@ -128,6 +121,6 @@ impl Coordinator {
     }
 }
 
-fn owned_by(group_id: &str, stored: &StoredGroup) -> impl Iterator<Item = Owned> {
-    stored.owned_partitions().into_iter().map(|partition| Owned { group: group_id.to_owned(), partition })
+pub(super) fn owned_by(group_id: &str, partitions: Vec<OwnedPartition>) -> impl Iterator<Item = Owned> {
+    partitions.into_iter().map(|partition| Owned { group: group_id.to_owned(), partition })
 }

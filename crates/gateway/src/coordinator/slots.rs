@@ -5,9 +5,8 @@ use std::{
     sync::{Arc, PoisonError},
 };
 
-use groups::{Group, StoredGroup};
 use store::{SlotLease, StoreError};
-use tracing::{error, info};
+use tracing::info;
 
 use super::{
     active_group::ActiveGroup,
@@ -51,37 +50,17 @@ impl Coordinator {
             return Ok(());
         }
         let numbers: Vec<i32> = new.iter().map(|lease| lease.slot).collect();
-        let rows = self.store.groups.load_groups(&numbers).await?;
-        let count = rows.len();
+        let loaded = self.load_groups(&numbers).await?;
+        let count = loaded.len();
         let mut groups: BTreeMap<i32, HashMap<String, Entry>> = BTreeMap::new();
-        for row in rows {
-            match read_group(&row.state) {
-                Ok(stored) => {
-                    let entry = self.entry(&row.group_id, stored);
-                    groups.entry(owned.number_of(&row.group_id)).or_default().insert(row.group_id, entry);
-                }
-                // Members join again; the offsets are not in it.
-                Err(error) => error!(
-                    group = row.group_id,
-                    error,
-                    "cannot read the consumer group's stored state; its members must rejoin, and its committed \
-                     offsets are unaffected"
-                ),
-            }
+        for (group_id, entry) in loaded {
+            groups.entry(owned.number_of(&group_id)).or_default().insert(group_id, entry);
         }
         for lease in new {
             self.serve(SlotGroups::new(lease, groups.remove(&lease.slot).unwrap_or_default()));
         }
         info!(slots = numbers.len(), groups = count, "acquired coordinator slots");
         Ok(())
-    }
-
-    fn entry(&self, group_id: &str, stored: StoredGroup) -> Entry {
-        if !stored.has_members() {
-            return Entry::Idle(stored);
-        }
-        let group = Group::restore(group_id, &self.settings, stored.clone(), self.clock.now());
-        Entry::Active(ActiveGroup::new(group_id, group, Some(stored)))
     }
 
     fn serve(self: &Arc<Self>, slot: Arc<SlotGroups>) {
@@ -136,9 +115,4 @@ async fn close(groups: Vec<Arc<ActiveGroup>>) {
     for group in groups {
         group.close().await;
     }
-}
-
-fn read_group(state: &[u8]) -> Result<StoredGroup, String> {
-    let json = std::str::from_utf8(state).map_err(|error| error.to_string())?;
-    StoredGroup::from_json(json).map_err(|error| error.to_string())
 }

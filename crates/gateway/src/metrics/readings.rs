@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use groups::ClassicGroupState;
+use groups::{ClassicGroupState, ConsumerGroupState};
 use store::{Lag, PartitionKey, Store, StoreError, Usage};
 use tokio::{
     sync::{Mutex as AsyncMutex, oneshot},
@@ -127,7 +127,10 @@ impl Readings {
     async fn groups(&self) -> Result<BTreeMap<&'static str, u64>, ApiError> {
         use ClassicGroupState::{CompletingRebalance, Empty, PreparingRebalance, Stable};
         let states = [Empty, PreparingRebalance, CompletingRebalance, Stable];
-        let mut groups: BTreeMap<&'static str, u64> = states.into_iter().map(|state| (state.name(), 0)).collect();
+        let consumer_states = [ConsumerGroupState::Assigning, ConsumerGroupState::Reconciling];
+        let names =
+            states.map(ClassicGroupState::name).into_iter().chain(consumer_states.map(ConsumerGroupState::name));
+        let mut groups: BTreeMap<&'static str, u64> = names.map(|name| (name, 0)).collect();
         for group in self.coordinator.list().await? {
             *groups.entry(group.state).or_default() += 1;
         }

@@ -5,11 +5,11 @@ use kafka_protocol::{
     messages::{
         AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, AlterClientQuotasRequest, AlterConfigsRequest,
         AlterPartitionReassignmentsRequest, AlterReplicaLogDirsRequest, AlterUserScramCredentialsRequest, ApiKey,
-        ApiVersionsRequest, BrokerId, CreateAclsRequest, CreateDelegationTokenRequest, CreatePartitionsRequest,
-        CreateTopicsRequest, DeleteAclsRequest, DeleteGroupsRequest, DeleteRecordsRequest, DeleteTopicsRequest,
-        DescribeAclsRequest, DescribeClientQuotasRequest, DescribeClusterRequest, DescribeConfigsRequest,
-        DescribeDelegationTokenRequest, DescribeGroupsRequest, DescribeLogDirsRequest, DescribeProducersRequest,
-        DescribeQuorumRequest, DescribeTopicPartitionsRequest, DescribeTransactionsRequest,
+        ApiVersionsRequest, BrokerId, ConsumerGroupDescribeRequest, CreateAclsRequest, CreateDelegationTokenRequest,
+        CreatePartitionsRequest, CreateTopicsRequest, DeleteAclsRequest, DeleteGroupsRequest, DeleteRecordsRequest,
+        DeleteTopicsRequest, DescribeAclsRequest, DescribeClientQuotasRequest, DescribeClusterRequest,
+        DescribeConfigsRequest, DescribeDelegationTokenRequest, DescribeGroupsRequest, DescribeLogDirsRequest,
+        DescribeProducersRequest, DescribeQuorumRequest, DescribeTopicPartitionsRequest, DescribeTransactionsRequest,
         DescribeUserScramCredentialsRequest, ElectLeadersRequest, EndTxnRequest, ExpireDelegationTokenRequest,
         FetchRequest, FindCoordinatorRequest, GetTelemetrySubscriptionsRequest, GroupId, HeartbeatRequest,
         IncrementalAlterConfigsRequest, InitProducerIdRequest, JoinGroupResponse, LeaveGroupRequest,
@@ -417,6 +417,13 @@ const SAMPLES: &[Sample] = &[
     })
     .told(|_| ErrorCode::TransactionalIdNotFound),
     Sample::new(ApiKey::ListTransactions, |_, _| ListTransactionsRequest::default().into()),
+    Sample::new(ApiKey::ConsumerGroupHeartbeat, |version, subject| {
+        crate::consumer_protocol::join(&format!("consumers-{version}"), "member", subject.topic).into()
+    }),
+    Sample::new(ApiKey::ConsumerGroupDescribe, |_, _| {
+        ConsumerGroupDescribeRequest::default().with_group_ids(vec![group_id("unknown")]).into()
+    })
+    .told(|_| ErrorCode::GroupIdNotFound),
     Sample::new(ApiKey::GetTelemetrySubscriptions, |_, _| GetTelemetrySubscriptionsRequest::default().into())
         .while_away(WhileAway::AsAlways),
     Sample::new(ApiKey::PushTelemetry, |_, _| {

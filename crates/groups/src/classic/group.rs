@@ -73,6 +73,10 @@ impl ClassicGroup {
         &self.id
     }
 
+    pub(crate) fn settings(&self) -> &Settings {
+        &self.settings
+    }
+
     pub(crate) fn state(&self) -> State {
         self.state
     }

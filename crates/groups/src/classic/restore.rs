@@ -34,9 +34,9 @@ impl ClassicGroup {
             group.pending_sync = group.members.keys().cloned().collect();
             group.expect_syncs(now);
         }
-        if group.members.len() > settings.max_size {
-            // The limit was lowered: joining again sorts it out. No request waits, so there is nothing to answer
-            // or save.
+        if group.members.len() > settings.max_size || (stored.needs_rebalance && group.state == State::Stable) {
+            // The limit was lowered, or the group was converted: joining again sorts it out. No request waits, so there
+            // is nothing to answer or save.
             let mut out = ClassicOutcome::default();
             group.prepare_rebalance(now, &mut out);
         }
@@ -45,7 +45,7 @@ impl ClassicGroup {
     }
 
     /// Of a generation (CompletingRebalance or Stable) or of an empty group.
-    pub(super) fn stored(&self) -> StoredClassicGroup {
+    pub(crate) fn stored(&self) -> StoredClassicGroup {
         let state = match self.state {
             State::Stable => StoredClassicState::Stable,
             State::Empty | State::Dead => StoredClassicState::Empty,
@@ -60,6 +60,7 @@ impl ClassicGroup {
             protocol_name: self.protocol_name.clone(),
             leader: self.leader.clone(),
             members: self.members.iter().map(|(member_id, member)| store_member(member_id, member)).collect(),
+            needs_rebalance: false,
         }
     }
 }

@@ -25,6 +25,9 @@ pub struct StoredClassicGroup {
     pub protocol_name: Option<String>,
     pub leader: Option<String>,
     pub members: Vec<StoredClassicMember>,
+    /// The group was converted from a consumer group, and its assignment is incomplete.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) needs_rebalance: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -58,7 +58,9 @@ impl Driver {
     /// Saves, then hands the replies out.
     pub(crate) fn apply(&mut self, outcome: Outcome) {
         if let Some(stored) = outcome.save {
-            let StoredGroup::Classic(stored) = StoredGroup::from_json(&stored.to_json().unwrap()).unwrap();
+            let StoredGroup::Classic(stored) = StoredGroup::from_json(&stored.to_json().unwrap()).unwrap() else {
+                panic!("not a classic group")
+            };
             self.saved = Some(stored);
             self.saves += 1;
         }
@@ -291,5 +293,5 @@ pub(crate) fn heartbeat(member_id: &str, generation: i32) -> HeartbeatRequest {
 }
 
 pub(crate) fn commit(member_id: &str, generation: i32) -> CommitRequest {
-    CommitRequest { member_id: member_id.into(), instance_id: None, generation, transactional: false }
+    CommitRequest { member_id: member_id.into(), generation, version: 9, ..CommitRequest::default() }
 }

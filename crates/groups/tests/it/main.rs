@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)] // so do the helpers of tests
 
+mod consumer;
 mod driver;
 mod faults;
 mod join;

@@ -16,7 +16,7 @@ fn golden_file_of_version_1() {
     let read = StoredGroup::from_json(golden).unwrap();
     assert_eq!((read.group_type(), read.generation(), read.protocol_type()), (GroupType::Classic, 7, "consumer"));
     assert!(read.has_members() && read.is_assigned());
-    let StoredGroup::Classic(stored) = &read;
+    let StoredGroup::Classic(stored) = &read else { panic!("not a classic group") };
     assert_eq!(
         (stored.state, stored.generation, stored.state_since),
         (StoredClassicState::Stable, 7, 1_700_000_000_123)
@@ -58,7 +58,7 @@ fn any_text_survives() {
     let quoted = serde_json::to_string(strange).unwrap();
     let json = CLASSIC_V1.replace("\"client\"", &quoted).replace("\"two\"", &quoted).replace("\"consumer\"", &quoted);
     let read = StoredGroup::from_json(&json).unwrap();
-    let StoredGroup::Classic(stored) = &read;
+    let StoredGroup::Classic(stored) = &read else { panic!("not a classic group") };
     assert_eq!((stored.members[1].client_id.as_str(), read.protocol_type()), (strange, strange));
     assert_eq!(stored.members[1].instance_id.as_deref(), Some(strange));
     assert_eq!(StoredGroup::from_json(&read.to_json().unwrap()).unwrap(), read);
@@ -82,7 +82,9 @@ fn a_row_that_makes_no_sense_is_taken_as_well_as_it_can_be() {
 #[test]
 fn partitions_are_owned_once_the_assignment_is_known() {
     let assignment = b"\0\0\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\x03\xff\xff\xff\xff";
-    let StoredGroup::Classic(mut stored) = StoredGroup::from_json(CLASSIC_V1).unwrap();
+    let StoredGroup::Classic(mut stored) = StoredGroup::from_json(CLASSIC_V1).unwrap() else {
+        panic!("not a classic group")
+    };
     stored.members[0].assignment = Bytes::from_static(assignment);
     let owned = |stored: &groups::StoredClassicGroup| StoredGroup::Classic(stored.clone()).owned_partitions();
     let [partition] = &owned(&stored)[..] else { panic!("another member's assignment is none") };

@@ -141,11 +141,14 @@ fn groups_that_are_not_there() {
     let leaving = LeavingMember { member_id: "x".into(), instance_id: None };
     let left = absent::leave(&LeaveRequest { members: vec![leaving] });
     assert_eq!((left.error, left.single_error()), (None, Some(GroupError::UnknownMemberId)));
-    assert_eq!(absent::check_commit(9, &commit("", -1)), Ok(()));
-    assert_eq!(absent::check_commit(8, &commit("x", 1)), Err(GroupError::IllegalGeneration));
-    assert_eq!(absent::check_commit(9, &commit("x", 1)), Err(GroupError::GroupIdNotFound));
+    assert_eq!(absent::check_commit(&commit("", -1)), Ok(()));
+    assert_eq!(
+        absent::check_commit(&CommitRequest { version: 8, ..commit("x", 1) }),
+        Err(GroupError::IllegalGeneration)
+    );
+    assert_eq!(absent::check_commit(&commit("x", 1)), Err(GroupError::GroupIdNotFound));
     let transactional = CommitRequest { transactional: true, ..commit("x", 1) };
-    assert_eq!(absent::check_commit(9, &transactional), Err(GroupError::IllegalGeneration));
+    assert_eq!(absent::check_commit(&transactional), Err(GroupError::IllegalGeneration));
     assert_eq!(absent::delete(), GroupError::GroupIdNotFound);
     let (described, error) = absent::describe(5, "g", false);
     assert_eq!((described.state, described.group_id.as_str(), error), (State::Dead, "g", None));

@@ -81,7 +81,9 @@ impl World {
     /// Saves, unless that fails, and delivers the replies that are true then.
     pub(super) fn apply(&mut self, outcome: Outcome) {
         let Some(stored) = &outcome.save else { return self.deliver(outcome.replies) };
-        let StoredGroup::Classic(stored) = StoredGroup::from_json(&stored.to_json().unwrap()).unwrap();
+        let StoredGroup::Classic(stored) = StoredGroup::from_json(&stored.to_json().unwrap()).unwrap() else {
+            panic!("not a classic group")
+        };
         assert!(stored.generation >= self.saved.as_ref().map_or(0, |saved| saved.generation));
         let failed = self.fail_save.take();
         self.in_doubt = failed.is_some();
