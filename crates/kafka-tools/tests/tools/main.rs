@@ -6,6 +6,7 @@ mod admin;
 mod availability;
 mod certificates;
 mod console;
+mod consumer_protocol;
 mod invocation;
 mod process;
 mod security;

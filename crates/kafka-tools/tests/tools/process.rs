@@ -76,10 +76,14 @@ impl Process {
         self.stdout = None;
     }
 
-    /// Sends a signal, such as `INT`, and waits for the exit while standard input is still open.
-    pub(crate) async fn signal(mut self, name: &str) -> Output {
+    pub(crate) async fn send_signal(&self, name: &str) {
         let kill = format!("kill -{name} {}", self.child.id().unwrap());
         assert!(Command::new("sh").args(["-c", &kill]).status().await.unwrap().success());
+    }
+
+    /// Sends a signal, such as `INT`, and waits for the exit while standard input is still open.
+    pub(crate) async fn signal(mut self, name: &str) -> Output {
+        self.send_signal(name).await;
         let _open = self.stdin.take();
         self.finish().await
     }
