@@ -4,7 +4,7 @@
 #: The compared tools and their differences. docs/differences.md shows them as a table.
 TOOLS = {
     "kafka-acls": {},
-    "kafka-broker-api-versions": {r"[-+]\t\w+\(\d+\): ": "Lists the [supported APIs](#supported-apis)."},
+    "kafka-broker-api-versions": {r"[-+]\t(?!ConsumerGroup)\w+\(\d+\): ": "Lists the [supported APIs](#supported-apis)."},
     "kafka-client-metrics": {},
     "kafka-cluster": {r" unregister ": "`unregister` is rejected. Stopped gateways are removed automatically."},
     "kafka-configs": {
@@ -20,7 +20,9 @@ TOOLS = {
     "kafka-delete-records": {},
     "kafka-delegation-tokens": {},
     "kafka-e2e-latency": {},
-    "kafka-features": {r"": "The features are fixed at `metadata.version` 25 (4.0) and `transaction.version` 2."},
+    "kafka-features": {
+        r"^(?!.*group\.version)": "The features are fixed at `metadata.version` 25 (4.0), `group.version` 1 and `transaction.version` 2.",
+    },
     "kafka-get-offsets": {r"--time -6: \+Skip getting offsets ": "`--time -6` (earliest pending upload) is not supported."},
     "kafka-groups": {},
     "kafka-leader-election": {},

@@ -23,6 +23,7 @@ public final class Commands {
             Tools tools = new Tools(args[0], Path.of(args[1]));
             new Commands(server, tools).run();
             new GroupCommands(server, tools).run();
+            new ConsumerProtocolCommands(server, tools).run();
             server.clear();
         }
         // Some tools leave threads behind.
@@ -314,6 +315,7 @@ public final class Commands {
             kafka-cluster unregister --bootstrap-server SERVER --id 99
             kafka-features describe
             kafka-features upgrade --feature transaction.version=2
+            kafka-features upgrade --feature group.version=1
             kafka-features upgrade --feature nonsense=1
             kafka-metadata-quorum describe --status
             kafka-metadata-quorum describe --replication
