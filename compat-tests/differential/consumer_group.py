@@ -8,7 +8,7 @@ import itertools
 import time
 
 from cases_configs import GROUP, SET
-from cases_groups import coordinated
+from cases_groups import NOT_YET
 from peer import PATIENCE, UNKNOWN_ID
 
 LEAVE, STATIC_LEAVE = -1, -2
@@ -91,9 +91,15 @@ class Group:
         """
         self.topics, self.peer, self.suffix = topics, topics.peer, suffix
         self.version, self.assignor, self.exact_epochs = version, assignor, exact_epochs
-        self.id = coordinated(self.peer, self.peer.name_of(suffix))
+        self.id = self.peer.name_of(suffix)
         self.generated_ids = {}
         self.steps = itertools.count(1)
+        until(f"the coordinator of {suffix}", self.has_coordinator)
+
+    def has_coordinator(self):
+        """A new Kafka broker creates its offsets topic on the first FindCoordinator request, and then loads it."""
+        found = self.peer.call("FindCoordinator", 3, {"Key": self.id, "KeyType": 0})
+        return found["ErrorCode"] == 0 and self.describe()["ErrorCode"] not in NOT_YET
 
     def member(self, name, **options):
         return Member(self, name, **options)
