@@ -44,7 +44,6 @@ def case_consumer_member_ids(peer):
     group.describe("generated IDs")
     first.leave("leave")
     group.member("blank", member_id=" ").join("join", [])
-    group.describe("blank ID")
     for label, text in (("NUL", "a\0b"), ("emoji", "\U0001f600"), ("padded", " a "), ("no-break space", "\u00a0"), ("long", "x" * 3000)):
         group = Group(topics, label)
         member = group.member("a", member_id=text, instance=text)

@@ -67,7 +67,20 @@ DELIBERATE = {
     # consumer_group_heartbeat.rs, offset_fetch.rs, update_features.rs
     r"^consumer_static_errors: .* rejoin with the own unreleased instance ID v.\.ErrorCode$":
         "a static member can repeat its join; Kafka returns UNRELEASED_INSTANCE_ID",
+    r"^consumer_epochs: .* previous epoch with an unknown topic v.\.ErrorCode$": "a topic without partitions is not owned",
+    r"^consumer_(member_ids: .* blank: join|invalid_requests: .* epoch -2 without member ID) v0\.ErrorCode$":
+        "INVALID_REQUEST for a blank member ID; Kafka omits the check for these epochs in version 0",
+    r"^consumer_regex_syntax: '(\(\?(ii|i-i|)\)a|\(\?P<(1|a\.b|\\xe4)>a\)|\\\\p\{(greek|Letter|Alpha|IsLatin|sc=Greek)\}|\\\\x\{D800\})'$":
+        "redundant flags, group names, Unicode class names and surrogates follow the regex crate; topic names are ASCII",
+    r"^consumer_regex_syntax: '\[\\\\Q\]\\\\E\]'$": "quoting is accepted inside a character class",
+    r"^consumer_classic_member_errors: .* describe classic downgraded .*MemberAssignment":
+        "after a downgrade, members have the partitions that they own; Kafka reports their target assignments",
+    r"^consumer_config_(validation|changes): .*Configs\.consumer\.assignor\.offload\.enable$": "listed; it is internal in Kafka",
+    r"^consumer_broker_configs: .*assignment\.interval\.ms\.ReadOnly$": "a startup option, which a group can override",
+    r"^consumer_broker_configs: .*rebalance\.protocols\.Value$": "streams groups are not supported",
     r"^consumer_migration_static: only member .*(Epoch|GenerationId)$": "an upgrade always increases the group epoch",
+    r"^consumer_migration_static: last consumer member, other topics #\d+ d: .*(GenerationId|(sync v5|afterward v4)\.ErrorCode)$":
+        "the new member gets the current generation and REBALANCE_IN_PROGRESS; Kafka returns 0 and ILLEGAL_GENERATION",
     r"^consumer_offset_fetch: .*null member, epoch \d.*ErrorCode$": "UNKNOWN_MEMBER_ID; Kafka returns UNKNOWN_SERVER_ERROR",
     r"^consumer_feature: (advertised v.\.SupportedFeatures|validate downgrade to 0)": "group.version is fixed at 1",
     # frames
