@@ -27,7 +27,7 @@ impl Coordinator {
     }
 
     /// Renews the partition leases of all groups that are coordinated here when a quarter of their time is
-    /// over or members own other partitions than before, and registrations if some are new or it is time:
+    /// over, and new ones immediately; and registrations if some are new or it is time:
     /// a statement each, however many groups there are.
     pub(crate) async fn keep_leases(&self) -> Result<(), StoreError> {
         let mut written = self.written.lock().await;
@@ -47,14 +47,19 @@ impl Coordinator {
             written.registrations = wanted;
             written.registered = Some(Instant::now());
         }
-        let holds = self.holds(&owned, &partitions);
-        let leases =
-            holds.iter().map(|hold| (hold.group.to_owned(), hold.member_id.to_owned(), hold.partition)).collect();
-        if written.renewal.is_none_or(|due| due <= Instant::now()) || written.leases != leases {
-            self.store.groups.renew_partitions(&holds).await?;
-            written.renewal = holds.iter().map(|hold| Instant::now() + hold.duration / 4).min();
-            written.leases = leases;
+        let mut holds = self.holds(&owned, &partitions);
+        let lease = |hold: &PartitionHold<'_>| (hold.group.to_owned(), hold.member_id.to_owned(), hold.partition);
+        let leases = holds.iter().map(lease).collect();
+        let next_renewal = written.renewal.filter(|due| *due > Instant::now());
+        if next_renewal.is_some() {
+            // A renewal locks each row, which writes WAL. Moving one partition must not do that for all of them.
+            holds.retain(|hold| !written.leases.contains(&lease(hold)));
         }
+        if !holds.is_empty() {
+            self.store.groups.renew_partitions(&holds).await?;
+        }
+        written.renewal = holds.iter().map(|hold| Instant::now() + hold.duration / 4).chain(next_renewal).min();
+        written.leases = leases;
         Ok(())
     }
 

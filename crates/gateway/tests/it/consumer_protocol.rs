@@ -156,6 +156,32 @@ async fn partitions_are_leased_until_the_last_member_leaves() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_new_lease_does_not_touch_the_other_leases() {
+    const FIRST_LEASES: &str = "SELECT concat_ws(' ', xmin, xmax) FROM queue.metadata_queue_kafka_partition_lease \
+        WHERE consumer_group = 'g' ORDER BY partition_id";
+    const REGISTERED: &str = "SELECT consumer_group FROM queue.metadata_queue_consumer_registration";
+    let gateway = TestGateway::start_with(|config| {
+        config.server.consumer_groups.group_consumer_session_timeout_ms = 3_600_000;
+        config.server.consumer_groups.group_consumer_max_session_timeout_ms = 3_600_000;
+    })
+    .await;
+    let mut client = gateway.client().await;
+    create_topic(&mut client, "orders", 2).await;
+    // Each run of the lease task registers the new groups first, so it shows that the previous run has finished.
+    let mut versions = Vec::new();
+    for group_id in ["g", "second", "third", "fourth"] {
+        assert_eq!(client.call(1, join(group_id, "a", "orders")).await.error_code, 0);
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while !query(gateway.database(), REGISTERED).await.iter().any(|registered| registered == group_id) {
+            assert!(Instant::now() < deadline, "{group_id} was not registered");
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        versions.push(query(gateway.database(), FIRST_LEASES).await);
+    }
+    assert_eq!(versions[1], versions[3]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn members_keep_their_partitions_while_postgres_is_unavailable() {
     let gateway = TestGateway::start_on(TestDatabase::on_private_server().await, no_delay).await;
     let mut client = gateway.client().await;
