@@ -8,6 +8,8 @@ use regex::{Regex, RegexBuilder};
 /// RE2's maximum for `{n,m}`.
 const MAX_REPEAT: u32 = 1_000;
 const POSIX_CLASSES: &str = "alnum alpha ascii blank cntrl digit graph lower print punct space upper word xdigit";
+/// The longest string that Kafka accepts.
+const MAX_PATTERN_BYTES: usize = i16::MAX as usize;
 /// Bounds the memory and CPU time that one request can cause.
 const MAX_COMPILED_BYTES: usize = 2 << 20;
 
@@ -16,6 +18,9 @@ const MAX_COMPILED_BYTES: usize = 2 << 20;
 /// # Errors
 /// A short description of the syntax error.
 pub(crate) fn compile(pattern: &str) -> Result<Regex, String> {
+    if pattern.len() > MAX_PATTERN_BYTES {
+        return Err(format!("it is longer than {MAX_PATTERN_BYTES} bytes"));
+    }
     let pattern = translate(pattern)?;
     RegexBuilder::new(&format!(r"\A(?:{pattern})\z")).size_limit(MAX_COMPILED_BYTES).build().map_err(|error| {
         let description = error.to_string();
@@ -196,6 +201,7 @@ mod tests {
 
     #[test]
     fn invalid_patterns_are_rejected_with_one_line() {
+        assert!(compile(&"(?:)".repeat(8_192)).is_err());
         let too_large = "((a{1000}){1000}){1000}";
         for pattern in [
             "[", "(", "a)(b", "*", "a**", "a++", "a{1001}", r"\", r"(a)\1", "(?=a)", "(?x)a", "[b-a]", "[[:no:]]",

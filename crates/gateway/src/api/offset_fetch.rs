@@ -98,7 +98,7 @@ fn asked(version: i16, request: &OffsetFetchRequest) -> Vec<Asked<'_>> {
             topics.map(|t| AskedTopic { name: &t.name, id: t.topic_id, partitions: &t.partition_indexes }).collect()
         });
         let names_member = version >= MEMBER_EPOCH && (group.member_id.is_some() || group.member_epoch >= 0);
-        let member = names_member.then(|| (group.member_id.as_deref(), group.member_epoch));
+        let member = names_member.then_some((group.member_id.as_deref(), group.member_epoch));
         Asked { group_id: &group.group_id, member, topics }
     });
     groups.collect()

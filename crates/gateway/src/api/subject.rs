@@ -36,6 +36,10 @@ impl<'r> Subject<'r> {
             RequestKind::Heartbeat(request) => (Vec::new(), Some(&request.group_id)),
             RequestKind::LeaveGroup(request) => (Vec::new(), Some(&request.group_id)),
             RequestKind::SyncGroup(request) => (Vec::new(), Some(&request.group_id)),
+            RequestKind::ConsumerGroupHeartbeat(request) => {
+                let topics = request.subscribed_topic_names.iter().flatten();
+                (topics.map(|name| name.as_str()).collect(), Some(&request.group_id))
+            }
             RequestKind::CreateTopics(request) => (names!(request.topics, name), None),
             RequestKind::OffsetForLeaderEpoch(request) => (names!(request.topics, topic), None),
             RequestKind::OffsetDelete(request) => (names!(request.topics, name), Some(&request.group_id)),

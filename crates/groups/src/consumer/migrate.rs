@@ -35,6 +35,9 @@ impl ConsumerGroup {
             let message = format!("Cannot convert classic group {id} to the consumer protocol: {reason}.");
             Rejection::new(GroupError::GroupIdNotFound, message)
         };
+        if classic.is_placeholder() {
+            return Err(reject("it was written by a newer gateway; upgrade this one"));
+        }
         if !environment.config.migration_policy.allows_upgrade() {
             return Err(reject("group.consumer.migration.policy does not allow it"));
         }

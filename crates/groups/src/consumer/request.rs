@@ -76,7 +76,11 @@ impl ConsumerHeartbeatRequest {
         // Java's `String.trim` removes control characters too.
         let is_blank = |text: &str| text.chars().all(|character| character <= ' ');
         let is_join = self.member_epoch == Self::JOIN;
+        let ids = [&self.member_id].into_iter().chain(&self.instance_id).chain(&self.rack_id);
+        let mut strings = ids.chain(self.topic_names.iter().flatten());
         let problems = [
+            // ConsumerGroupDescribe returns these strings, and Kafka's clients cannot read longer ones.
+            (strings.any(|text| text.len() > i16::MAX as usize), "An ID or topic name is longer than 32,767 bytes."),
             (is_blank(&self.member_id), "The member ID must not be empty."),
             (is_blank(group_id), "The group ID must not be empty."),
             (self.instance_id.as_deref().is_some_and(is_blank), "The instance ID must not be empty."),

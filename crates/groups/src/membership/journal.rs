@@ -103,7 +103,7 @@ impl<S: Clone + PartialEq> Membership<S> {
             let removed = journal.writes.iter().filter(|id| self.get(id).is_none()).cloned().collect();
             MemberChanges { replace_all, updated, removed }
         };
-        let group = (is_group_changed || replace_all).then(|| StoredMembership {
+        let group = (is_group_changed || replace_all).then_some(StoredMembership {
             group_epoch: self.epochs.group,
             assignment_epoch: self.epochs.assignment,
             member_count: self.entries.len(),

@@ -48,6 +48,13 @@ impl StoredMembership {
     }
 }
 
+impl StoredClassicGroup {
+    /// Whether this stands in for a group that only a newer gateway can coordinate.
+    pub(crate) fn is_placeholder(&self) -> bool {
+        self.protocol_name.as_deref() == Some(PLACEHOLDER)
+    }
+}
+
 impl Actual {
     /// Returns `None` if the group has another type or a newer format.
     pub(super) fn into_membership(self, group_type: GroupType) -> Option<serde_json::Result<StoredMembership>> {

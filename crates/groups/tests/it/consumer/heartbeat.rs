@@ -26,6 +26,12 @@ fn rejected_heartbeats_change_nothing() {
 }
 
 #[test]
+fn strings_that_clients_could_not_read_back_are_rejected() {
+    let validate = |length| join(&"m".repeat(length)).validate("g", &[]).map_err(GroupError::from);
+    assert_eq!([validate(32_767), validate(32_768)], [Ok(()), Err(GroupError::InvalidRequest)]);
+}
+
+#[test]
 fn silent_and_slow_members_are_removed() {
     let mut server = Server::with_two_members();
     server.pass(44_999);

@@ -143,7 +143,7 @@ impl Simulation {
                 let before = client.consuming.clone();
                 match client.protocol {
                     Protocol::Consumer => {
-                        fenced += usize::from(client.heartbeat(&mut self.server, &mut self.rng, is_lost))
+                        fenced += usize::from(client.heartbeat(&mut self.server, &mut self.rng, is_lost));
                     }
                     _ => client.classic_step(&mut self.server, is_lost),
                 }

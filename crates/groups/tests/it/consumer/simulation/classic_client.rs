@@ -29,7 +29,7 @@ impl Client {
         self.must_rejoin = true;
         match error {
             GroupError::UnknownMemberId | GroupError::FencedInstanceId => {
-                (self.member_id, self.consuming) = Default::default()
+                (self.member_id, self.consuming) = Default::default();
             }
             GroupError::IllegalGeneration => self.consuming.clear(),
             _ => {}
