@@ -95,7 +95,9 @@ soak: soak-loops soak-load ## what takes hours
 
 soak-loops: setup-compat $(GATEWAY) ## ends of processes, the whole matrix and random bytes, again and again
 	CHAOS_ROUNDS=500 cargo test -p pgqueue-gateway --test it -- chaos cut_off rolling_restart --include-ignored --nocapture --test-threads=1
+	SIMULATION_SEEDS=5000 cargo test --release -p groups --test it simulation
 	HISTORY_SEED=$$(date +%s) HISTORY_ROUNDS=200 compat-tests/recovery/run.sh test $(GATEWAY) test_history
+	CHAOS_SEED=$$(date +%s) CHAOS_ROUNDS=60 compat-tests/consumer-protocol/run.sh test $(GATEWAY)
 	CHAOS_ROUNDS=200 compat-tests/streams/run.sh killed $(GATEWAY)
 	CHAOS_ROUNDS=200 compat-tests/kafka-tools/run.sh copied $(GATEWAY)
 	compat-tests/run.py --gateway $(GATEWAY) --suites
