@@ -42,9 +42,10 @@ class GroupDriver:
         self.call_evenly(["start"] * count)
         self.call("stable")
 
-    def spread_heartbeats(self, members: int) -> None:
-        """Members that received their partitions at the same time would otherwise keep sending heartbeats together."""
-        self.call_evenly([f"heartbeat {member}" for member in range(members)])
+    def spread_heartbeats(self, members: int, first: int) -> None:
+        """Makes the members send their heartbeats in turn, starting with `first`. Otherwise, members that received their partitions
+        together, or waited in the same stall, would keep sending heartbeats together."""
+        self.call_evenly([f"heartbeat {(first + index) % members}" for index in range(members)])
 
     def call_evenly(self, commands: list[str]) -> None:
         start = time.monotonic()

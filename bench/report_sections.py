@@ -205,13 +205,12 @@ def rebalance(run: Run, sizes: Sizes) -> list[str]:
         {sizes.rebalance_records_per_s} records per second over all partitions. The servers have their default settings, including a
         heartbeat interval of {HEARTBEAT_SECONDS} seconds. Unlike Kafka, the gateway shortens the interval for a member that is waiting for
         partitions (`--group-consumer-waiting-heartbeat-interval-ms`).""",
-        f"""The members start evenly over one interval. When the group is stable, each is made to send a heartbeat at its own point of the
-        interval, so that the heartbeats are evenly spread. Before any of the joins below, at most
-        {max(median(run, lane, 'busiest_second_percent') or 0 for lane in systems):.0f}% of an interval's heartbeats fell into one
-        second.""",
-        f"""One more member then joins and leaves {sizes.rebalance_joins} times. Each join starts in a stable group, at a different one of
-        {sizes.rebalance_joins} evenly spaced points of the heartbeat interval. The first table shows the time from creating the client
-        until its first record. Members start one record before the committed offset, so they never wait for the producer.""",
+        f"""The members start evenly over one interval. One more member then joins and leaves {sizes.rebalance_joins} times. Before each
+        join, the members are made to send heartbeats in turn over one interval, which spreads their heartbeats evenly. Each time a
+        different member begins, so the joins meet different phases. In the interval before a join, at most
+        {max(median(run, lane, 'busiest_second_percent') or 0 for lane in systems):.0f}% of the heartbeats fell into one second.""",
+        """The first table shows the time from creating the new client until its first record. Members start one record before the
+        committed offset, so they never wait for the producer.""",
         table(["Time to the first record (s)", *statistics], times),
         f"""A member is unaffected by a join if it owns the same partitions before and after it. The next table shows the end-to-end latency
         of these members, for the records sent between the start of a join and the return to `Stable`, and for those sent in the
@@ -232,7 +231,8 @@ def rebalance_wal(run: Run, sizes: Sizes) -> list[str]:
         f"""The gateway's writes are measured on two new databases, with {sizes.rebalance_partitions_per_member} partitions per member in
         both. The topics are empty, so no records or offsets are written. The members start as above, the stable group idles for
         {sizes.rebalance_idle_seconds} seconds, and one more member joins. The values are the lengths of the WAL records that `pg_waldump`
-        reports, without full-page images. Transactions are counted whole, with their index entries, row locks and commit records.""",
+        reports, without full-page images. Transactions are counted whole, with their index entries, row locks and commit records.
+        Pruning and vacuuming count toward the table that they clean.""",
         """The first column below counts the transactions that write the group's row, its members' rows or its partition leases. The second
         omits transactions that write only leases, because periodic renewals may or may not fall into the few seconds of a join.""",
         f"{lane_table(run, changes, groups, 'Group')}\n| Ratio | {ratios} |",

@@ -56,25 +56,22 @@ def measure_joins(bench: "Bench", lane: str, program: Path, members: int, partit
         with group_driver(program, server.bootstrap, server.topic(partitions), partitions) as group:
             group.call(f"produce {sizes.rebalance_records_per_s}")
             group.add_members(members)
-            group.spread_heartbeats(members)
-            phases = [index * HEARTBEAT_SECONDS / sizes.rebalance_joins for index in range(sizes.rebalance_joins)]
-            trials = [run_trial(group, phases) for _ in range(sizes.rebalance_joins)]
+            joins = sizes.rebalance_joins
+            trials = [run_trial(group, members, first=index * members // joins) for index in range(joins)]
             group.call("drain")
             return summarize(group.events(), trials)
 
 
-def run_trial(group: GroupDriver, phases: list[float]) -> Trial:
-    """Starts a member at the next unused offset into the heartbeat interval, and removes that offset from `phases`."""
-    earliest = group.call("time") + HEARTBEAT_SECONDS
-    phase = min(phases, key=lambda phase: (phase - earliest) % HEARTBEAT_SECONDS)
-    phases.remove(phase)
-    time.sleep(HEARTBEAT_SECONDS + (phase - earliest) % HEARTBEAT_SECONDS)
+def run_trial(group: GroupDriver, members: int, first: int) -> Trial:
+    """The join starts at about the time of the heartbeat of member `first`."""
+    group.spread_heartbeats(members, first)
+    group.call("stable")
+    time.sleep(HEARTBEAT_SECONDS)
     start = group.call("time")
     group.call("start")
     group.call("first-record")
     end = group.call("stable")
     group.call("stop")
-    group.call("stable")
     return Trial(quiet=Window(start - HEARTBEAT_SECONDS, start), join=Window(start, end))
 
 
