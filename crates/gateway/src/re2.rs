@@ -4,28 +4,64 @@
 //! rejects the extensions that RE2 does not have.
 
 use regex::{Regex, RegexBuilder};
+use tokio::{
+    runtime::{Handle, RuntimeFlavor},
+    task::block_in_place,
+};
 
 /// RE2's maximum for `{n,m}`.
 const MAX_REPEAT: u32 = 1_000;
 const POSIX_CLASSES: &str = "alnum alpha ascii blank cntrl digit graph lower print punct space upper word xdigit";
 /// The longest string that Kafka accepts.
 const MAX_PATTERN_BYTES: usize = i16::MAX as usize;
-/// Bounds the memory and CPU time that one request can cause.
+/// These two bound the memory and CPU time that one request can cause.
+const MAX_LARGE_CLASSES: usize = 32;
 const MAX_COMPILED_BYTES: usize = 2 << 20;
 
-/// Compiles a pattern that must match a whole string.
+/// Returns for each string whether the pattern matches all of it.
+///
+/// A client can choose a pattern that takes a second to match, so other tasks leave this thread meanwhile.
 ///
 /// # Errors
 /// A short description of the syntax error.
-pub(crate) fn compile(pattern: &str) -> Result<Regex, String> {
+pub(crate) fn matches<'a>(pattern: &str, strings: impl IntoIterator<Item = &'a str>) -> Result<Vec<bool>, String> {
+    let run = || compile(pattern).map(|regex| strings.into_iter().map(|string| regex.is_match(string)).collect());
+    match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
+        Ok(RuntimeFlavor::MultiThread) => block_in_place(run),
+        _ => run(),
+    }
+}
+
+/// # Errors
+/// A short description of the syntax error.
+pub(crate) fn validate(pattern: &str) -> Result<(), String> {
+    matches(pattern, []).map(drop)
+}
+
+fn compile(pattern: &str) -> Result<Regex, String> {
     if pattern.len() > MAX_PATTERN_BYTES {
         return Err(format!("it is longer than {MAX_PATTERN_BYTES} bytes"));
     }
     let pattern = translate(pattern)?;
+    if large_classes(&pattern) > MAX_LARGE_CLASSES {
+        return Err(format!("it has more than {MAX_LARGE_CLASSES} large Unicode classes"));
+    }
     RegexBuilder::new(&format!(r"\A(?:{pattern})\z")).size_limit(MAX_COMPILED_BYTES).build().map_err(|error| {
         let description = error.to_string();
         description.lines().last().unwrap_or_default().trim_start_matches("error: ").trim_end_matches('.').to_owned()
     })
+}
+
+/// An upper bound for a translated pattern. Parsing such a class takes up to milliseconds, mostly for case folding,
+/// and the size limit applies only afterward.
+fn large_classes(pattern: &str) -> usize {
+    let count = |parts: &[&str]| parts.iter().map(|part| pattern.matches(part).count()).sum::<usize>();
+    let flag_groups = pattern.split("(?").skip(1);
+    let ignores_case =
+        flag_groups.flat_map(|group| group.chars().take_while(char::is_ascii_alphabetic)).any(|it| it == 'i');
+    let non_ascii_ranges =
+        pattern.split('-').skip(1).filter(|after| after.starts_with(|end: char| !end.is_ascii())).count();
+    count(&[r"\p", r"\P"]) + if ignores_case { non_ascii_ranges + count(&[r"-\x{", "[^0-9", "[:^", r"\S"]) } else { 0 }
 }
 
 fn translate(pattern: &str) -> Result<String, String> {
@@ -199,9 +235,20 @@ mod tests {
         }
     }
 
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn matching_does_not_block_other_tasks() {
+        let matching = tokio::spawn(async {
+            let (sender, receiver) = std::sync::mpsc::channel();
+            tokio::spawn(async move { sender.send("a") });
+            matches("a", std::iter::from_fn(|| receiver.recv_timeout(std::time::Duration::from_secs(30)).ok()))
+        });
+        assert_eq!(matching.await.unwrap(), Ok(vec![true]));
+    }
+
     #[test]
     fn invalid_patterns_are_rejected_with_one_line() {
         assert!(compile(&"(?:)".repeat(8_192)).is_err());
+        assert!(compile(&format!("(?i){}", r"[\x{0}-\x{10FFFF}]".repeat(33))).is_err());
         let too_large = "((a{1000}){1000}){1000}";
         for pattern in [
             "[", "(", "a)(b", "*", "a**", "a++", "a{1001}", r"\", r"(a)\1", "(?=a)", "(?x)a", "[b-a]", "[[:no:]]",

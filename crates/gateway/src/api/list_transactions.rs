@@ -35,26 +35,28 @@ const STATES: [&str; 8] = [
 
 pub(super) async fn handle(
     ctx: &RequestContext,
-    version: i16,
+    _version: i16,
     request: &ListTransactionsRequest,
 ) -> Result<ListTransactionsResponse, ApiError> {
-    let pattern = match &request.transactional_id_pattern {
-        // The whole id must match, and an empty pattern is none.
-        Some(pattern) if !pattern.is_empty() => match re2::compile(pattern) {
-            Ok(pattern) => Some(pattern),
-            Err(_) => return Ok(error_response(version, request, ErrorCode::InvalidRegularExpression)),
-        },
-        _ => None,
-    };
+    // The whole id must match, and an empty pattern is none.
+    let pattern = request.transactional_id_pattern.as_ref().filter(|pattern| !pattern.is_empty());
     let is_wanted = |transaction: &DescribedTransaction| {
         let (states, ids) = (&request.state_filters, &request.producer_id_filters);
         (states.is_empty() || states.iter().any(|state| state.as_str() == transaction.state.name()))
             && (ids.is_empty() || ids.iter().any(|id| id.0 == transaction.producer.id))
             && (request.duration_filter < 0 || transaction.age_ms > request.duration_filter)
-            && pattern.as_ref().is_none_or(|pattern| pattern.is_match(&transaction.transactional_id))
             && ctx.client().is_allowed(Operation::Describe, Resource::TransactionalId(&transaction.transactional_id))
     };
-    let found = ctx.shared.store.transactions.describe(None).await?;
+    let mut found = ctx.shared.store.transactions.describe(None).await?;
+    if let Some(pattern) = pattern {
+        let ids = found.iter().map(|transaction| transaction.transactional_id.as_str());
+        let matches = re2::matches(pattern, ids).map_err(|_| ErrorCode::InvalidRegularExpression)?;
+        found = found
+            .into_iter()
+            .zip(matches)
+            .filter_map(|(transaction, is_match)| is_match.then_some(transaction))
+            .collect();
+    }
     let states = found.into_iter().filter(is_wanted).map(|transaction| {
         TransactionState::default()
             .with_transactional_id(TransactionalId(StrBytes::from_string(transaction.transactional_id)))

@@ -44,8 +44,8 @@ impl Coordinator {
         let Some(pattern) = request.topic_pattern.as_ref().filter(|it| !it.regex.is_empty() && !is_leaving) else {
             return Ok(());
         };
-        re2::compile(&pattern.regex).map(drop).map_err(|reason| {
-            let message = format!("The subscription pattern `{}` is not valid in RE2 syntax: {reason}.", pattern.regex);
+        re2::validate(&pattern.regex).map_err(|reason| {
+            let message = format!("The subscription pattern `{:.200}` is not valid RE2: {reason}.", pattern.regex);
             Rejection::new(GroupError::InvalidRegularExpression, message)
         })
     }

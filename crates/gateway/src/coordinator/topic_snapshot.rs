@@ -48,11 +48,9 @@ impl TopicSnapshot {
         if let Some(matches) = cache().get(regex) {
             return matches.clone();
         }
-        let matches: Arc<[Uuid]> = match re2::compile(regex) {
-            Ok(regex) => self.names.iter().filter(|(_, name)| regex.is_match(name)).map(|(id, _)| *id).collect(),
-            // Heartbeats are validated, so only an edited member row can have such an expression.
-            Err(_) => Arc::default(),
-        };
+        // Heartbeats are validated, so only an edited member row can have an invalid expression.
+        let matches = re2::matches(regex, self.names.values().map(String::as_str)).unwrap_or_default();
+        let matches: Arc<[Uuid]> = self.names.keys().zip(matches).filter_map(|(id, is)| is.then_some(*id)).collect();
         let mut cache = cache();
         if cache.len() >= MAX_CACHED_PATTERNS {
             cache.clear();
