@@ -38,8 +38,9 @@ pub use conversion::Conversion;
 pub use database::{PoolUse, Tables};
 pub use error::{Backoff, StoreError};
 pub use groups::{
-    Committed, DeletedGroup, GroupUpdate, Groups, Lag, LiveGroup, NewOffset, OffsetCommit, OffsetQuery, PartitionHold,
-    RegisteredConsumer, Registration, StoredGroup, StoredOffset, StuckAhead,
+    Committed, DeletedGroup, GroupRevision, GroupUpdate, Groups, Lag, LiveGroup, NewOffset, OffsetCommit, OffsetQuery,
+    PartitionHold, RegisteredConsumer, Registration, StoredGroup, StoredMembers, StoredOffset, StuckAhead,
+    UpdateConflict,
 };
 pub use log::{
     ActiveProducer, Append, AppendError, AppendReply, Appended, Fetched, Isolation, Log, LogCounts, LogEnd,

@@ -3,7 +3,11 @@
 use std::sync::Arc;
 
 use groups::{Group, GroupError, Millis, StoredGroup};
-use tokio::sync::{Mutex, OwnedMutexGuard, watch};
+use store::GroupRevision;
+use tokio::{
+    sync::{Mutex, OwnedMutexGuard, watch},
+    time::Instant,
+};
 
 use super::waiting::Waiting;
 
@@ -21,6 +25,10 @@ pub(super) struct ActiveState {
     pub(super) group: Group,
     /// What was saved last.
     pub(super) saved: Option<StoredGroup>,
+    /// Of the last write, if the group has member rows.
+    pub(super) revision: Option<GroupRevision>,
+    /// When a write last failed.
+    pub(super) failed_at: Option<Instant>,
     pub(super) waiting: Waiting,
     /// Not in the map of its slot any more: a request that waited for the mutex looks again.
     pub(super) is_dropped: bool,
@@ -36,9 +44,15 @@ pub(super) enum Wake {
 }
 
 impl ActiveGroup {
-    pub(super) fn new(id: &str, group: Group, saved: Option<StoredGroup>) -> Arc<Self> {
+    pub(super) fn new(
+        id: &str,
+        group: Group,
+        saved: Option<StoredGroup>,
+        revision: Option<GroupRevision>,
+    ) -> Arc<Self> {
         let (wake, _) = watch::channel(group.wake_at().map_or(Wake::Never, Wake::At));
-        let state = ActiveState { group, saved, waiting: Waiting::default(), is_dropped: false };
+        let state =
+            ActiveState { group, saved, revision, failed_at: None, waiting: Waiting::default(), is_dropped: false };
         Arc::new(Self { id: id.to_owned(), state: Arc::new(Mutex::new(state)), wake })
     }
 

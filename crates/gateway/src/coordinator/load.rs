@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use groups::{Group, GroupType, StoredError, StoredGroup};
-use store::StoreError;
+use store::{StoreError, StoredMembers};
 use tracing::{error, warn};
 
 use super::{active_group::ActiveGroup, handle::Coordinator, slot::Entry};
@@ -25,7 +25,7 @@ impl Coordinator {
             self.environments.refresh(&self.store.catalog).await?;
         }
         let entry = |(group_id, stored): (String, StoredGroup)| {
-            let entry = self.entry(&group_id, stored, &members.remove(&group_id).unwrap_or_default());
+            let entry = self.entry(&group_id, stored, members.remove(&group_id));
             (group_id, entry)
         };
         Ok(groups.into_iter().map(entry).collect())
@@ -52,12 +52,14 @@ impl Coordinator {
         }
     }
 
-    fn entry(&self, group_id: &str, stored: StoredGroup, members: &[Vec<u8>]) -> Entry {
+    fn entry(&self, group_id: &str, stored: StoredGroup, members: Option<StoredMembers>) -> Entry {
         if !stored.has_members() {
             return Entry::Idle(stored);
         }
+        let (revision, members) = members.map(|members| (members.revision, members.states)).unzip();
+        let members = members.unwrap_or_default();
         let (environment, now) = (self.environments.get(group_id), self.clock.now());
-        let group = Group::restore_with_members(group_id, &self.settings, environment, stored.clone(), members, now);
-        Entry::Active(ActiveGroup::new(group_id, group, Some(stored)))
+        let group = Group::restore_with_members(group_id, &self.settings, environment, stored.clone(), &members, now);
+        Entry::Active(ActiveGroup::new(group_id, group, Some(stored), revision))
     }
 }

@@ -23,6 +23,8 @@ pub(super) struct LockedGroup {
     pub(super) slot: Arc<SlotGroups>,
     pub(super) group: Arc<ActiveGroup>,
     pub(super) state: OwnedMutexGuard<ActiveState>,
+    /// When the wait for the lock began.
+    pub(super) requested_at: Instant,
     since: Instant,
     /// It was not made for this use.
     pub(super) existed: bool,
@@ -33,8 +35,9 @@ pub(super) struct LockedGroup {
 impl LockedGroup {
     /// A group that was in memory before; by now it may be dropped.
     pub(super) async fn again(slot: Arc<SlotGroups>, group: Arc<ActiveGroup>) -> Self {
+        let requested_at = Instant::now();
         let state = group.lock().await;
-        Self { slot, group, state, since: Instant::now(), existed: true, unsaved: None }
+        Self { slot, group, state, requested_at, since: Instant::now(), existed: true, unsaved: None }
     }
 
     /// Reverts the event that was being written. Its requests receive `error`.
@@ -101,9 +104,10 @@ impl Coordinator {
         if is_new {
             self.start_timer(slot.clone(), group.clone());
         }
+        let requested_at = Instant::now();
         let mut state = group.lock().await;
         state.group.set_environment(|| self.environments.get(&group.id));
-        let locked = LockedGroup { slot, group, state, since: Instant::now(), existed, unsaved: None };
+        let locked = LockedGroup { slot, group, state, requested_at, since: Instant::now(), existed, unsaved: None };
         // The mutex may have been waited for until the lease was over.
         let is_owned = self.membership.slot_of(&locked.group.id) == Ok(locked.slot.lease);
         (is_owned && !locked.state.is_dropped).then_some(locked)

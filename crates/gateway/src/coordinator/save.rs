@@ -1,7 +1,8 @@
 //! Persists the outcome of a group event, and only then sends its responses.
 
 use groups::{GroupError, Outcome, StoredGroup};
-use store::{GroupUpdate, SlotLease, StoreError};
+use store::{GroupRevision, GroupUpdate, SlotLease, StoreError, UpdateConflict};
+use tokio::time::Instant;
 use tracing::warn;
 
 use super::{handle::Coordinator, lock::LockedGroup, partition_leases::owned_by};
@@ -20,12 +21,18 @@ impl Coordinator {
             locked.state.waiting.answer(outcome.replies);
             return Ok(());
         }
+        // Requests that queued behind a failed write fail too, or each would delay the group's heartbeats just as long.
+        let skips_write = !is_classic(&outcome) && locked.state.failed_at > Some(locked.requested_at);
         // If this future is dropped during the write, unlocking the group reverts the event.
         let (unsaved, _) = locked.unsaved.insert((outcome, self.clock));
-        if let Err(error) = self.save(&locked.group.id, locked.slot.lease, unsaved).await {
-            self.revert(locked, error);
-            return Err(error);
-        }
+        let saved = if skips_write {
+            Err(GroupError::CoordinatorNotAvailable)
+        } else {
+            let saved = self.save(&locked.group.id, locked.slot.lease, locked.state.revision, unsaved).await;
+            locked.state.failed_at = saved.is_err().then(Instant::now);
+            saved
+        };
+        locked.state.revision = saved.inspect_err(|error| self.revert(locked, *error))?;
         let Some((Outcome { replies, save, acquired, .. }, _)) = locked.unsaved.take() else { return Ok(()) };
         locked.state.waiting.answer(replies);
         if !acquired.is_empty() || save.as_ref().is_some_and(StoredGroup::is_assigned) {
@@ -47,7 +54,13 @@ impl Coordinator {
         }
     }
 
-    async fn save(&self, group_id: &str, slot: SlotLease, outcome: &Outcome) -> Result<(), GroupError> {
+    async fn save(
+        &self,
+        group_id: &str,
+        slot: SlotLease,
+        base: Option<GroupRevision>,
+        outcome: &Outcome,
+    ) -> Result<Option<GroupRevision>, GroupError> {
         let failed = |error: &dyn std::fmt::Display| {
             warn!(
                 group = group_id, generation = outcome.save.as_ref().map(StoredGroup::generation), %error,
@@ -56,9 +69,12 @@ impl Coordinator {
             GroupError::CoordinatorNotAvailable
         };
         let row = outcome.save.as_ref().map(|save| row(group_id, save)).transpose().map_err(|error| failed(&error))?;
-        match self.membership.within_lease(self.write(group_id, slot, row.as_ref(), outcome)).await {
-            Ok(true) => Ok(()),
-            Ok(false) => Err(GroupError::NotCoordinator),
+        match self.membership.within_lease(self.write(group_id, slot, base, row.as_ref(), outcome)).await {
+            Ok(Ok(revision)) => Ok(revision),
+            Ok(Err(UpdateConflict::NotOwner)) => Err(GroupError::NotCoordinator),
+            Ok(Err(UpdateConflict::Diverged)) => {
+                Err(failed(&"its rows were restored or changed outside the gateway; the next write replaces them"))
+            }
             Err(error) => Err(failed(&error)),
         }
     }
@@ -68,29 +84,30 @@ impl Coordinator {
         &self,
         group_id: &str,
         slot: SlotLease,
+        base: Option<GroupRevision>,
         row: Option<&store::StoredGroup>,
         outcome: &Outcome,
-    ) -> Result<bool, StoreError> {
+    ) -> Result<Result<Option<GroupRevision>, UpdateConflict>, StoreError> {
         let acquired: Vec<_> = owned_by(group_id, outcome.acquired.clone()).collect();
         let holds = self.holds(&acquired, &self.partition_keys(&acquired).await?);
         let (groups, members) = (&self.store.groups, &outcome.members);
-        // A classic group is one row, so it needs no transaction.
-        if let Some(row) = row.filter(|_| outcome.save.as_ref().is_some_and(is_classic) && members.is_empty()) {
-            let is_saved = groups.save_group(row, slot).await?;
-            if is_saved {
-                groups.hold_partitions(&holds).await?;
+        if let Some(row) = row.filter(|_| is_classic(outcome)) {
+            if !groups.save_group(row, slot).await? {
+                return Ok(Err(UpdateConflict::NotOwner));
             }
-            return Ok(is_saved);
+            groups.hold_partitions(&holds).await?;
+            return Ok(Ok(None));
         }
         let update = GroupUpdate {
             group_id,
+            base,
             group: row,
             replace_members: members.replace_all,
             updated_members: &members.updated,
             removed_members: &members.removed,
             holds: &holds,
         };
-        groups.update_group(&update, slot).await
+        Ok(groups.update_group(&update, slot).await?.map(Some))
     }
 
     async fn note_saved(&self, locked: &mut LockedGroup, save: StoredGroup) {
@@ -102,8 +119,9 @@ impl Coordinator {
     }
 }
 
-fn is_classic(group: &StoredGroup) -> bool {
-    matches!(group, StoredGroup::Classic(_))
+/// Whether the outcome writes only the row of a classic group.
+fn is_classic(outcome: &Outcome) -> bool {
+    matches!(outcome.save, Some(StoredGroup::Classic(_))) && outcome.members.is_empty()
 }
 
 fn row(group_id: &str, group: &StoredGroup) -> Result<store::StoredGroup, groups::StoredError> {

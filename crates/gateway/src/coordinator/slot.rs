@@ -54,7 +54,7 @@ impl SlotGroups {
         let mut groups = self.groups();
         let groups = groups.as_mut().ok_or(SlotClosed)?;
         Ok(find(groups, id, settings, now).unwrap_or_else(|| {
-            let group = ActiveGroup::new(id, Group::classic(id, settings, now), None);
+            let group = ActiveGroup::new(id, Group::classic(id, settings, now), None, None);
             groups.insert(id.to_owned(), Entry::Active(group.clone()));
             Found { group, is_new: true, existed: false }
         }))
@@ -106,7 +106,7 @@ fn find(groups: &mut HashMap<String, Entry>, id: &str, settings: &Settings, now:
         Entry::Active(group) => return Some(Found { group: group.clone(), is_new: false, existed: true }),
         Entry::Idle(stored) => stored.clone(),
     };
-    let group = ActiveGroup::new(id, Group::restore(id, settings, stored.clone(), now), Some(stored));
+    let group = ActiveGroup::new(id, Group::restore(id, settings, stored.clone(), now), Some(stored), None);
     *entry = Entry::Active(group.clone());
     Some(Found { group, is_new: true, existed: true })
 }

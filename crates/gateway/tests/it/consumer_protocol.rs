@@ -202,6 +202,44 @@ async fn members_keep_their_partitions_while_postgres_is_unavailable() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn changes_are_not_applied_to_restored_rows() {
+    let gateway = TestGateway::start_with(no_delay).await;
+    let (mut client, mut sql) = (gateway.client().await, gateway.database().connection().await);
+    let [mut a, b] = stable_group(&mut client).await;
+    let backup = "SET search_path TO queue; CREATE TEMP TABLE groups AS TABLE metadata_queue_kafka_group; \
+        CREATE TEMP TABLE members AS TABLE metadata_queue_kafka_group_member";
+    sqlx::raw_sql(backup).execute(&mut sql).await.unwrap();
+    assert_eq!(client.call(1, b.request.with_member_epoch(-1)).await.error_code, 0);
+    a.wait_to_own(&mut client, 4).await;
+    let restore = "DELETE FROM metadata_queue_kafka_group; INSERT INTO metadata_queue_kafka_group TABLE groups; \
+        INSERT INTO metadata_queue_kafka_group_member TABLE members";
+    sqlx::raw_sql(restore).execute(&mut sql).await.unwrap();
+    Member::new("c").wait_to_own(&mut client, 0).await;
+    let before = describe(&mut client).await;
+
+    let gateway = TestGateway::start_on(gateway.stop().await.0, no_delay).await;
+    assert_eq!(describe(&mut gateway.client().await).await, before);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn joins_that_wait_for_a_locked_row_fail_together() {
+    let gateway = TestGateway::start_with(no_delay).await;
+    let (mut client, mut sql) = (gateway.client().await, gateway.database().connection().await);
+    stable_group(&mut client).await;
+    sqlx::raw_sql("BEGIN; SELECT FROM queue.metadata_queue_kafka_group FOR UPDATE").execute(&mut sql).await.unwrap();
+    let mut joins = tokio::task::JoinSet::new();
+    for member_id in ["c", "d", "e"] {
+        let mut client = gateway.client().await;
+        joins.spawn(async move { client.call(1, join("g", member_id, "orders")).await.error_code });
+    }
+    let first = joins.join_next().await.unwrap().unwrap();
+    // A join that made its own attempt would now succeed.
+    sqlx::raw_sql("ROLLBACK").execute(&mut sql).await.unwrap();
+    let unavailable = ErrorCode::CoordinatorNotAvailable.code();
+    assert_eq!((first, joins.join_all().await), (unavailable, vec![unavailable; 2]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_pattern_follows_acls_and_topics_changed_by_sql() {
     let gateway = TestGateway::start_with(|config| {
         no_delay(config);

@@ -11,7 +11,7 @@ mod statements;
 
 pub use handle::Groups;
 pub use leases::PartitionHold;
-pub use members::GroupUpdate;
+pub use members::{GroupRevision, GroupUpdate, StoredMembers, UpdateConflict};
 pub use offsets::{Committed, Lag, LiveGroup, NewOffset, OffsetCommit, OffsetQuery, StoredOffset, StuckAhead};
 pub use registrations::{RegisteredConsumer, Registration};
 pub use rows::{DeletedGroup, StoredGroup};

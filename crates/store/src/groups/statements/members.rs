@@ -1,14 +1,22 @@
 use crate::{cluster::FENCE, database::statements};
 
+/// Fragment: the revision of a `kafka_group` row.
+const REVISION: &str = "(extract(epoch FROM updated_at) * 1000000)::bigint";
+
 statements! {
     /// Statements for the member rows of groups.
-    pub(in crate::groups) struct MemberStatements where fence = FENCE;
+    pub(in crate::groups) struct MemberStatements where fence = FENCE, revision = REVISION;
 
-    /// ($1 group IDs) → group_id, state.
-    load_members: "SELECT group_id, state FROM {kafka_group_member} WHERE group_id = ANY ($1)";
+    /// ($1 group IDs) → group_id, revision, states.
+    load_members: "SELECT group_id, {revision} AS revision, \
+          ARRAY(SELECT state FROM {kafka_group_member} m WHERE m.group_id = g.group_id) AS states \
+        FROM {kafka_group} g WHERE group_id = ANY ($1)";
 
-    /// ($1 slot, $2 fencing, $3 group ID) → one row if the caller owns the slot.
-    lock_group: "WITH {fence} SELECT (SELECT true FROM {kafka_group} WHERE group_id = $3 FOR NO KEY UPDATE) FROM fence";
+    /// ($1 slot, $2 fencing, $3 group ID, $4 expected revision) → is_expected, the new revision; no row if the slot has
+    /// another owner.
+    advance_revision: "WITH {fence}, advanced AS (UPDATE {kafka_group} SET updated_at = now() FROM fence \
+          WHERE group_id = $3 AND {revision} = $4::bigint RETURNING 1) \
+        SELECT EXISTS (SELECT FROM advanced) AS is_expected, {revision} AS revision FROM fence, now() AS updated_at";
 
     /// ($1 group ID, $2 the keys of the members to keep).
     delete_other_members: "DELETE FROM {kafka_group_member} WHERE group_id = $1 AND member_key <> ALL ($2::bytea[])";
