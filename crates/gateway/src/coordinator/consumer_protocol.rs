@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use groups::{
-    ConsumerHeartbeatReply, ConsumerHeartbeatRequest, DescribedConsumerGroup, GroupError, GroupType, Rejection,
+    ConsumerHeartbeatReply, ConsumerHeartbeatRequest, DescribedConsumerGroup, GroupError, GroupType, Millis, Rejection,
 };
 
 use super::handle::Coordinator;
@@ -16,6 +16,7 @@ impl Coordinator {
         group_id: &str,
         request: &ConsumerHeartbeatRequest,
     ) -> Result<Result<ConsumerHeartbeatReply, Rejection>, ApiError> {
+        let received_at = self.clock.now();
         if let Err(rejection) = self.validate_heartbeat(group_id, request) {
             return Ok(Err(rejection));
         }
@@ -29,9 +30,16 @@ impl Coordinator {
             self.lock(group_id).await?
         };
         let Some(mut locked) = locked else { return Ok(Err(self.no_consumer_group(group_id).await?)) };
-        match locked.state.group.consumer_heartbeat(self.clock.now(), self.environments.get(group_id), request) {
-            Ok((reply, outcome)) => {
+        let environment = self.environments.get(group_id);
+        let config = environment.config;
+        match locked.state.group.consumer_heartbeat(self.clock.now(), environment, request) {
+            Ok((mut reply, outcome)) => {
                 self.apply(&mut locked, outcome).await?;
+                // Clients also use the interval as the request timeout, so a short one would overload a slow group.
+                let is_slow = self.clock.now() - received_at > Millis::from(config.waiting_heartbeat_interval_ms / 2);
+                if is_slow && reply.heartbeat_interval_ms == config.waiting_heartbeat_interval_ms {
+                    reply.heartbeat_interval_ms = config.heartbeat_interval_ms;
+                }
                 Ok(Ok(reply))
             }
             Err(rejection) => Ok(Err(rejection)),

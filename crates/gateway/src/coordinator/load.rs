@@ -60,6 +60,16 @@ impl Coordinator {
         let members = members.unwrap_or_default();
         let (environment, now) = (self.environments.get(group_id), self.clock.now());
         let group = Group::restore_with_members(group_id, &self.settings, environment, stored.clone(), &members, now);
+        if let (StoredGroup::Consumer(row), Some(loaded)) = (&stored, group.describe_consumer_group())
+            && loaded.members.len() != row.member_count
+        {
+            warn!(
+                group = group_id,
+                expected = row.member_count,
+                loaded = loaded.members.len(),
+                "rows of kafka_group_member are missing or unreadable; the affected members must rejoin"
+            );
+        }
         Entry::Active(ActiveGroup::new(group_id, group, Some(stored), revision))
     }
 }

@@ -37,14 +37,27 @@ impl ConsumerGroup {
         self.update_target(now);
         self.reconcile(now, &before, request.owned.as_ref());
 
+        let sends_assignment = self.track_assignment(now, &before, request);
         let member = self.identify(member_id, None)?;
-        let sends_assignment = request.is_full() || member.state.assigned != before.state.assigned;
         Ok(Reply {
             member_id: member.id.clone(),
             member_epoch: member.epoch,
             heartbeat_interval_ms: self.heartbeat_interval_ms(member),
             assignment: sends_assignment.then(|| member.state.assigned.keys().copied().collect()),
         })
+    }
+
+    /// Returns whether the response must include the assignment. Unlike Kafka, this repeats an unacknowledged one:
+    /// librdkafka does not send a full request after a timeout, and would never learn of a lost assignment.
+    fn track_assignment(&mut self, now: Millis, before: &Consumer, request: &Request) -> bool {
+        let Some(Consumer { state, .. }) = self.members.get(&before.id) else { return false };
+        let is_acknowledged = request.owned.as_ref().is_some_and(|owned| owned.iter().eq(state.assigned.keys()));
+        let since = state.unacknowledged_since.filter(|_| !is_acknowledged);
+        let is_overdue = since.is_some_and(|since| now - since >= self.environment.config.heartbeat_interval_ms.into());
+        let sends = is_overdue || request.is_full() || state.assigned != before.state.assigned;
+        let since = if sends && !is_acknowledged { Some(now) } else { since };
+        self.members.update_unsaved(&before.id, |member| member.state.unacknowledged_since = since);
+        sends
     }
 
     fn leave(&mut self, now: Millis, request: &Request) -> Result<Reply, Rejection> {

@@ -9,6 +9,7 @@ use crate::{
     membership::Member,
     partition::{Partition, epoch_format},
     stored::StoredClassicProtocol,
+    time::Millis,
 };
 
 pub(super) type Consumer = Member<ConsumerState>;
@@ -30,6 +31,9 @@ pub(crate) struct ConsumerState {
     /// After a failover, the member may be at any epoch from this one to its current one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) min_epoch: Option<i32>,
+    /// When the assignment was last sent, if the member has not reported owning exactly that since.
+    #[serde(skip)]
+    pub(super) unacknowledged_since: Option<Millis>,
     /// Set if the member uses the classic protocol.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) classic: Option<ClassicState>,

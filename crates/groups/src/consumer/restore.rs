@@ -22,6 +22,10 @@ impl ConsumerGroup {
             member.state.min_epoch.get_or_insert(member.epoch);
             member.epoch = stored.assignment_epoch;
         }
+        for member in &mut members {
+            // The previous coordinator's last response may have been lost.
+            member.state.unacknowledged_since = Some(now);
+        }
         let timeouts: Vec<(String, Option<i32>)> = members
             .iter()
             .map(|member| (member.id.clone(), member.is_revoking().then_some(member.state.rebalance_timeout_ms)))

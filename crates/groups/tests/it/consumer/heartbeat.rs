@@ -32,6 +32,24 @@ fn strings_that_clients_could_not_read_back_are_rejected() {
 }
 
 #[test]
+fn an_unacknowledged_assignment_is_sent_again() {
+    let mut server = Server::with_two_members();
+    server.send(join("c"));
+    assert_eq!(server.send(heartbeat("a", 3)), (3, Some(vec![0, 1])));
+    for fails_over in [false, true] {
+        if fails_over {
+            server.fail_over();
+        }
+        assert_eq!(server.send(heartbeat("a", 3)), (3, None));
+        server.pass(5_000);
+        assert_eq!(server.send(heartbeat("a", 3)), (3, Some(vec![0, 1])));
+    }
+    assert_eq!(server.send(ack("a", 3, 0..2)), (4, None));
+    server.pass(5_000);
+    assert_eq!(server.send(heartbeat("a", 4)), (4, None));
+}
+
+#[test]
 fn silent_and_slow_members_are_removed() {
     let mut server = Server::with_two_members();
     server.pass(44_999);

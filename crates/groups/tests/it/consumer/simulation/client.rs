@@ -106,7 +106,8 @@ impl Client {
         };
         self.reported.clone_from(&self.consuming);
         match server.try_send(&request) {
-            _ if is_response_lost => {}
+            // After a timeout, librdkafka repeats the request instead of sending a full one.
+            _ if is_response_lost => self.must_rejoin = is_full || request.owned.is_some() || rng.random_bool(0.5),
             Ok(reply) => {
                 (self.epoch, self.must_rejoin) = (reply.member_epoch, false);
                 self.assigned = reply.assignment.unwrap_or(self.assigned.clone());
