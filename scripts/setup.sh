@@ -115,6 +115,7 @@ need_compat() {
 }
 
 need_bench() {
+    need go golang-go
     need_build
     need_python
     need pgbench postgresql
