@@ -45,7 +45,7 @@ func NewCluster(opts ...Opt) (*Cluster, error) {
 		opt(topics)
 	}
 	seeds := strings.Split(os.Getenv("KAFKA_SEEDS"), ",")
-	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...))
+	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.MetadataMinAge(50*time.Millisecond))
 	if err != nil {
 		return nil, err
 	}
@@ -67,9 +67,26 @@ func NewCluster(opts ...Opt) (*Cluster, error) {
 		if _, err := cluster.admin.CreateTopic(ctx, partitions, 1, nil, name); err != nil {
 			return nil, err
 		}
+		if err := cluster.awaitTopic(ctx, name); err != nil {
+			return nil, err
+		}
 	}
 	cluster.proxy, err = startProxy(seeds[0])
 	return cluster, err
+}
+
+// awaitTopic waits until every partition serves requests. Apache Kafka responds to CreateTopics before they do.
+func (c *Cluster) awaitTopic(ctx context.Context, topic string) error {
+	for {
+		if offsets, err := c.admin.ListEndOffsets(ctx, topic); err == nil && offsets.Error() == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
 }
 
 // ListenAddrs returns the proxy's address.
