@@ -62,6 +62,8 @@ async fn every_limit_waits_for_a_transaction_and_applies_afterwards() {
         backdate(&database, "1 day", "10 minutes").await;
         assert_eq!(retain_after(&database, &log, "1 hour").await, while_open, "{policy}");
         database.set_clock("pg_catalog.now()").await;
+        // In the last hour of a day, the run above was in the next one and dropped today's empty time partition.
+        database.store().schema.ensure_time_partitions().await.unwrap();
         sender.end(&log, true).await;
         assert_eq!(retain_after(&database, &log, "0").await, while_open, "just after the commit, {policy}");
         assert!(log.seqs(0).await.ends_with(&[2, 3, 4]), "{policy}");
