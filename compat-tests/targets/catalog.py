@@ -87,6 +87,6 @@ def select(name: str) -> list[Target]:
     if name == "ci":
         return [target for target in TARGETS if target.in_ci]
     if name == "librdkafka":
-        return select("suites-librdkafka") + select("suites-librdkafka-settings")
+        return [target for target in TARGETS if target.name.startswith("suites-librdkafka")]
     exact = [target for target in TARGETS if target.name == name]
     return exact or [target for target in TARGETS if target.name.startswith(f"{name}-")]
