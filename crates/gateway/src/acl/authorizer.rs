@@ -75,10 +75,9 @@ impl Authorizer {
 
     /// For a client that need not be connected, such as a group member with a pattern subscription.
     pub(crate) fn may_describe_topic(&self, principal: &str, host: &str, topic: &str) -> bool {
-        let (asker, topic) = (Asker { principal, host }, Resource::Topic(topic));
-        !self.is_on
-            || self.super_users.contains(principal)
-            || self.rules().is_some_and(|rules| rules.judge(asker, Operation::Describe, topic).unwrap_or(self.default))
+        self.judge_principal(Asker { principal, host }, |rules, asker| {
+            rules.judge(asker, Operation::Describe, Resource::Topic(topic)).unwrap_or(self.default)
+        })
     }
 
     pub(super) fn allows(&self, session: &Session, operation: Operation, resource: Resource<'_>) -> bool {
@@ -98,8 +97,13 @@ impl Authorizer {
             return true;
         }
         let (principal, host) = (session.principal().to_string(), session.peer.ip().to_string());
-        let asker = Asker { principal: &principal, host: &host };
-        self.super_users.contains(&principal) || self.rules().is_some_and(|rules| judge(&rules, asker))
+        self.judge_principal(Asker { principal: &principal, host: &host }, judge)
+    }
+
+    fn judge_principal(&self, asker: Asker<'_>, judge: impl FnOnce(&Rules, Asker<'_>) -> bool) -> bool {
+        !self.is_on
+            || self.super_users.contains(asker.principal)
+            || self.rules().is_some_and(|rules| judge(&rules, asker))
     }
 
     /// A line in the audit log, at most one per address and minute.

@@ -5,7 +5,7 @@ use super::definition::{
     Rule::{Fraction, Integer, Positive},
     configs,
 };
-use crate::config::{ConsumerGroupsConfig, ListenerConfig, ServerConfig};
+use crate::config::{ListenerConfig, ServerConfig};
 
 const ONE_POOL: Effect = Effect::Stored("the gateway has one shared thread pool, sized by the number of CPUs");
 const NO_REPLICAS: Effect = Effect::Stored("gateways do not replicate data to each other");
@@ -77,37 +77,6 @@ const OF_LISTENERS: [(&str, ConfigType, OfListener, &str); 2] = [
         |listener| format!("{}://{}", listener.name, listener.listen),
         "Addresses on which the gateway accepts Kafka connections.",
     ),
-];
-
-type OfConsumerGroups = fn(&ConsumerGroupsConfig) -> String;
-
-/// The options of consumer protocol groups.
-#[rustfmt::skip]
-const OF_CONSUMER_GROUPS: [(&str, ConfigType, OfConsumerGroups, &str); 12] = [
-    ("group.consumer.assignment.interval.ms", ConfigType::Int,
-        |it| it.group_consumer_assignment_interval_ms.to_string(), "Minimum time between assignments."),
-    ("group.consumer.heartbeat.interval.ms", ConfigType::Int,
-        |it| it.group_consumer_heartbeat_interval_ms.to_string(), "Heartbeat interval."),
-    ("group.consumer.max.assignment.interval.ms", ConfigType::Int,
-        |it| it.group_consumer_max_assignment_interval_ms.to_string(), "Maximum assignment interval."),
-    ("group.consumer.max.heartbeat.interval.ms", ConfigType::Int,
-        |it| it.group_consumer_max_heartbeat_interval_ms.to_string(), "Maximum heartbeat interval."),
-    ("group.consumer.max.session.timeout.ms", ConfigType::Int,
-        |it| it.group_consumer_max_session_timeout_ms.to_string(), "Maximum session timeout."),
-    ("group.consumer.max.size", ConfigType::Int,
-        |it| it.group_consumer_max_size.to_string(), "Maximum number of members in a group."),
-    ("group.consumer.min.assignment.interval.ms", ConfigType::Int,
-        |it| it.group_consumer_min_assignment_interval_ms.to_string(), "Minimum assignment interval."),
-    ("group.consumer.min.heartbeat.interval.ms", ConfigType::Int,
-        |it| it.group_consumer_min_heartbeat_interval_ms.to_string(), "Minimum heartbeat interval."),
-    ("group.consumer.min.session.timeout.ms", ConfigType::Int,
-        |it| it.group_consumer_min_session_timeout_ms.to_string(), "Minimum session timeout."),
-    ("group.consumer.session.timeout.ms", ConfigType::Int,
-        |it| it.group_consumer_session_timeout_ms.to_string(), "Session timeout."),
-    ("group.consumer.assignors", ConfigType::List,
-        |it| Vec::from_iter(it.group_consumer_assignors.iter().map(|it| it.name())).join(","), "Server-side assignors."),
-    ("group.consumer.migration.policy", ConfigType::String,
-        |it| it.group_consumer_migration_policy.to_string(), "Allowed changes of a running group's protocol."),
 ];
 
 fn of_listeners(config: &ServerConfig, of: OfListener) -> String {
@@ -183,9 +152,76 @@ pub(super) fn fixed(config: &ServerConfig, advertised: String, defaults: &Server
     for (name, kind, of, documentation) in OF_LISTENERS {
         add(name, kind, of_listeners(config, of), of_listeners(defaults, of), documentation);
     }
-    for (name, kind, of, documentation) in OF_CONSUMER_GROUPS {
-        add(name, kind, of(&config.consumer_groups), of(&defaults.consumer_groups), documentation);
-    }
+    option!(
+        "group.consumer.assignment.interval.ms",
+        Int,
+        consumer_groups.group_consumer_assignment_interval_ms,
+        "Minimum time between assignments."
+    );
+    option!(
+        "group.consumer.heartbeat.interval.ms",
+        Int,
+        consumer_groups.group_consumer_heartbeat_interval_ms,
+        "Heartbeat interval."
+    );
+    option!(
+        "group.consumer.max.assignment.interval.ms",
+        Int,
+        consumer_groups.group_consumer_max_assignment_interval_ms,
+        "Maximum assignment interval."
+    );
+    option!(
+        "group.consumer.max.heartbeat.interval.ms",
+        Int,
+        consumer_groups.group_consumer_max_heartbeat_interval_ms,
+        "Maximum heartbeat interval."
+    );
+    option!(
+        "group.consumer.max.session.timeout.ms",
+        Int,
+        consumer_groups.group_consumer_max_session_timeout_ms,
+        "Maximum session timeout."
+    );
+    option!(
+        "group.consumer.max.size",
+        Int,
+        consumer_groups.group_consumer_max_size,
+        "Maximum number of members in a group."
+    );
+    option!(
+        "group.consumer.min.assignment.interval.ms",
+        Int,
+        consumer_groups.group_consumer_min_assignment_interval_ms,
+        "Minimum assignment interval."
+    );
+    option!(
+        "group.consumer.min.heartbeat.interval.ms",
+        Int,
+        consumer_groups.group_consumer_min_heartbeat_interval_ms,
+        "Minimum heartbeat interval."
+    );
+    option!(
+        "group.consumer.min.session.timeout.ms",
+        Int,
+        consumer_groups.group_consumer_min_session_timeout_ms,
+        "Minimum session timeout."
+    );
+    option!(
+        "group.consumer.session.timeout.ms",
+        Int,
+        consumer_groups.group_consumer_session_timeout_ms,
+        "Session timeout."
+    );
+    option!(
+        "group.consumer.migration.policy",
+        ConfigType::String,
+        consumer_groups.group_consumer_migration_policy,
+        "Allowed changes of a running group's protocol."
+    );
+    let assignors = |config: &ServerConfig| {
+        Vec::from_iter(config.consumer_groups.group_consumer_assignors.iter().map(|assignor| assignor.name())).join(",")
+    };
+    add("group.consumer.assignors", List, assignors(config), assignors(defaults), "Server-side assignors.");
     option!("max.connections.per.ip", Int, limits.max_connections_per_ip, "Maximum connections per IP address.");
     option!("connections.max.reauth.ms", Long, sasl.connections_max_reauth_ms, "SASL reauthentication interval.");
     for (name, kind, value, documentation) in FIXED {

@@ -63,7 +63,6 @@ impl Coordinator {
         self: &Arc<Self>,
         group_id: &str,
     ) -> Result<Result<DescribedConsumerGroup, Rejection>, ApiError> {
-        self.check_owned(group_id)?;
         let described = self.lock(group_id).await?.map(|locked| locked.state.group.describe_consumer_group());
         Ok(match described {
             Some(described) => described.ok_or_else(|| Rejection::wrong_group_type(group_id, GroupType::Consumer)),

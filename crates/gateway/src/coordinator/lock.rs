@@ -104,10 +104,9 @@ impl Coordinator {
         if is_new {
             self.start_timer(slot.clone(), group.clone());
         }
-        let requested_at = Instant::now();
-        let mut state = group.lock().await;
-        state.group.set_environment(|| self.environments.get(&group.id));
-        let locked = LockedGroup { slot, group, state, requested_at, since: Instant::now(), existed, unsaved: None };
+        let mut locked = LockedGroup::again(slot, group).await;
+        locked.existed = existed;
+        locked.state.group.set_environment(|| self.environments.get(&locked.group.id));
         // The mutex may have been waited for until the lease was over.
         let is_owned = self.membership.slot_of(&locked.group.id) == Ok(locked.slot.lease);
         (is_owned && !locked.state.is_dropped).then_some(locked)
