@@ -121,8 +121,13 @@ def group(bootstrap, topic, name, assignor, instance_id):
         settings["session.timeout.ms"] = SESSION_TIMEOUT
         settings["heartbeat.interval.ms"] = HEARTBEAT_INTERVAL
     processed = Processed()
+    # librdkafka retries a commit after the coordinator moves. A second commit could overtake that retry, which would
+    # then move the offset backward. A rebalance callback cannot wait for the first commit, so it skips its own.
+    in_flight = False
 
     def answered(error, partitions):
+        nonlocal in_flight
+        in_flight = False
         offsets = {partition.partition: partition.offset for partition in partitions}
         error = error or next((partition.error for partition in partitions if partition.error), None)
         if error is None:
@@ -137,8 +142,9 @@ def group(bootstrap, topic, name, assignor, instance_id):
         settings["group.instance.id"] = instance_id
     consumer = Consumer(settings)
 
-    def commit(offsets, asynchronous=True):
-        if not offsets:
+    def commit(asynchronous=True):
+        nonlocal in_flight
+        if in_flight or not (offsets := processed.to_commit()):
             return
         partitions = [TopicPartition(topic, *pair) for pair in offsets.items()]
         try:
@@ -146,6 +152,7 @@ def group(bootstrap, topic, name, assignor, instance_id):
         except KafkaException as error:
             processed.refused(offsets, error)
         else:
+            in_flight = asynchronous
             if not asynchronous:
                 answered(None, results)
 
@@ -153,7 +160,7 @@ def group(bootstrap, topic, name, assignor, instance_id):
         processed.assigned([partition.partition for partition in partitions])
 
     def revoked(_consumer, partitions):
-        commit(processed.all_to_commit(), asynchronous=False)
+        commit(asynchronous=False)
         processed.revoked([partition.partition for partition in partitions])
 
     def lost(_consumer, partitions):
@@ -161,7 +168,7 @@ def group(bootstrap, topic, name, assignor, instance_id):
 
     ends = Input()
     consumer.subscribe([topic], on_assign=assigned, on_revoke=revoked, on_lost=lost)
-    while not ends.ended():
+    while not ends.ended() or in_flight:
         # The callbacks run inside poll, so a record is printed before the next one is asked for.
         for polled in range(POLL_RECORDS):
             message = consumer.poll(0 if polled else POLL / 1000)
@@ -171,7 +178,8 @@ def group(bootstrap, topic, name, assignor, instance_id):
                 processed.record(message.partition(), message.offset(), message.value())
             elif message.error().fatal() or message.error().code() == KafkaError._FATAL:
                 raise KafkaException(message.error())
-        commit(processed.to_commit())
+        if not ends.ended():
+            commit()
     # What was processed is committed in `revoked`.
     consumer.close()
     tell("closed")

@@ -39,7 +39,7 @@ pub fn run(bootstrap: &str, topic: &str, group: &str, assignor: &str, instance_i
         config.set("group.instance.id", instance_id);
     }
     let consumer: BaseConsumer<Member> =
-        config.create_with_context(Member { topic: topic.to_owned(), processed: Mutex::default() })?;
+        config.create_with_context(Member { topic: topic.to_owned(), ..Member::default() })?;
     std::thread::spawn(|| {
         // An input that cannot be read has ended, too.
         let _ = std::io::stdin().read_to_end(&mut Vec::new());
@@ -97,8 +97,12 @@ fn poll(consumer: &BaseConsumer<Member>) -> Outcome {
     Ok(())
 }
 
+#[derive(Default)]
 struct Member {
     topic: String,
+    /// Held during a commit. librdkafka retries a commit after the coordinator moves; a second commit could overtake
+    /// that retry, which would then move the offset backward.
+    in_flight: Mutex<()>,
     processed: Mutex<Processed>,
 }
 
@@ -133,6 +137,10 @@ impl Member {
     }
 
     fn commit(&self, consumer: &BaseConsumer<Self>, offsets: &BTreeMap<i32, i64>) {
+        let _in_flight = self.in_flight.lock();
+        if self.processed().asked.as_ref() != Some(offsets) {
+            return; // a revocation has replaced this commit
+        }
         let outcome = self.list(offsets).and_then(|list| consumer.commit(&list, CommitMode::Sync));
         self.answered(offsets, outcome);
     }
