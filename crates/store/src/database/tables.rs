@@ -71,6 +71,12 @@ tables! {
     kafka_transaction_offset,
     kafka_epoch,
     kafka_epoch_start,
+    kafka_queue,
+    kafka_queue_state,
+    kafka_queue_delivery,
+    kafka_queue_receipt,
+    kafka_queue_waiting,
+    kafka_queue_dead,
     // Functions of R__kafka_recovery.sql and R__kafka_sequences.sql.
     kafka_recovery_epoch,
     kafka_recover,

@@ -55,7 +55,7 @@ static PGQUEUE_DATAHUB: Script = script!("V001__pgqueue.datahub.sql");
 pub(super) static FIRST: [&Script; 2] = [&PGQUEUE_LEAN, &PGQUEUE_DATAHUB];
 
 /// Applied once each, in this order, after the pgQueue tables are there.
-pub(super) static VERSIONED: [Script; 23] = [
+pub(super) static VERSIONED: [Script; 24] = [
     script!("V002__gateway.sql"),
     script!("V003__groups.sql"),
     script!("V004__kafka_partition_lease.sql"),
@@ -79,6 +79,7 @@ pub(super) static VERSIONED: [Script; 23] = [
     script!("V022__outbox_order.sql"),
     script!("V023__recovery.sql"),
     script!("V024__group_members.sql"),
+    script!("V025__queues.sql"),
 ];
 
 /// Applied after those, again whenever their text changes.
