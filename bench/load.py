@@ -4,6 +4,8 @@ import contextlib
 import dataclasses
 import statistics
 
+RESIDENT_LIMIT_MB = 300
+
 
 class Load:
     """Measured for each of its lanes in turn, round after round; a lane is a server and how it is used."""
@@ -14,6 +16,11 @@ class Load:
     most_rounds = 100
     #: False if the load starts its own servers and must run while the shared PostgreSQL and Kafka are stopped.
     uses_shared_servers = True
+    #: False if the lanes must follow each other without a checkpoint in between.
+    settles_between_lanes = True
+
+    def rounds(self, bench, requested):
+        return min(requested, self.most_rounds)
 
     def lanes(self, bench):
         raise NotImplementedError
@@ -115,6 +122,13 @@ class Sizes:
     rebalance_records_per_s: int = 200
     rebalance_joins: int = 9
     rebalance_idle_seconds: int = 24
+    queue_rounds: int = 11
+    #: Of a round at 100 records per call, and at one record per call.
+    queue_round_records: int = 32_000
+    queue_round_calls: int = 2_000
+    queue_jvm_warm_up_records: int = 3_000_000
+    queue_pings: int = 50
+    queue_flow_per_s: int = 1_000
 
 
 #: `--quick`: to see that every load works.
@@ -125,7 +139,9 @@ QUICK = Sizes(
     java_end_to_end_records=200, tail_seconds=8, idle_consumers=100, idle_groups=10, idle_seconds=10,
     table_rows=1_000_000, table_records=100_000, seeks=100, memory_seconds=20, held_seconds=30,
     partitions=(1, 100), groups=(1, 20), growth_records=50_000, growth_idle_seconds=5, startup_idle_seconds=3,
-    rebalance_members=40, rebalance_records_per_s=100, rebalance_joins=2, rebalance_idle_seconds=5)
+    rebalance_members=40, rebalance_records_per_s=100, rebalance_joins=2, rebalance_idle_seconds=5,
+    queue_rounds=3, queue_round_records=16_000, queue_round_calls=800, queue_jvm_warm_up_records=50_000, queue_pings=20,
+    queue_flow_per_s=200)
 
 #: `bench-smoke`: small enough for a debug build within a minute and a half.
 SMOKE = Sizes(wal_files=16, small_records=120_000, cold_records=150_000, producers=100, window_seconds=4, tail_seconds=6)

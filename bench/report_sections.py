@@ -9,6 +9,7 @@ from first_record import RETRY_SECONDS
 from group_driver import HEARTBEAT_SECONDS
 from load import Found, Sizes
 from loads.rebalance import LARGE, SMALL
+from report_queues import queue_backlog, queue_snapshot, share_latency, share_queue, sql_queue
 from report_tables import BACKLOG_MS, SYSTEMS, Run, lane_table, median, number, table
 from soak_report import early, late
 
@@ -286,6 +287,11 @@ SECTIONS: dict[str, tuple[str, Callable[[Run, Sizes], list[str]]]] = {
     "end-to-end": ("End-to-end latency", end_to_end),
     "startup": ("Startup time and idle memory", startup),
     "rebalance": ("Rebalancing with the consumer protocol", rebalance),
+    "sql-queue": ("SQL workers", sql_queue),
+    "share-queue": ("Share consumers", share_queue),
+    "share-latency": ("Share consumer latency", share_latency),
+    "queue-backlog": ("Queues with a long backlog", queue_backlog),
+    "queue-snapshot": ("Queues with an old snapshot", queue_snapshot),
     "groups-at-tail": ("Several groups on one topic", groups_at_tail),
     "many-rows": ("Table size", many_rows),
     "many-partitions": ("Number of partitions", many_partitions),

@@ -132,9 +132,10 @@ def measure(bench, load, rounds):
     """Lane → what each round measured. The lanes take turns."""
     found = {}
     with load.prepared(bench) as prepared:
-        for number in range(min(rounds, load.most_rounds)):
+        for number in range(load.rounds(bench, rounds)):
             for lane in load.lanes(bench):
-                bench.settle()
+                if load.settles_between_lanes:
+                    bench.settle()
                 measured = load.measure(bench, lane, prepared)
                 found.setdefault(lane, []).append(measured)
                 shown = ", ".join(f"{name} {value:,.6g}" for name, value in measured.items() if isinstance(value, (int, float)))

@@ -1,10 +1,8 @@
 """The console summary of `make bench`: each result next to its performance target."""
 
 import loads
-from load import Found, Row, short
+from load import RESIDENT_LIMIT_MB, Found, Row, short
 from report_tables import Results, table
-
-RESIDENT_LIMIT_MB = 300
 
 
 def target_table(results: Results) -> str:

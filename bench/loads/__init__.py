@@ -1,7 +1,7 @@
 """The loads, in the order in which they run; one file each."""
 
 from . import (cold_read, compressed, end_to_end, groups_at_tail, growth, held_snapshot, idle, many_producers, many_rows, memory,
-               produce, rebalance, round_trip, startup, transactions)
+               produce, rebalance, round_trip, share_queue, sql_queue, startup, stressed_queue, transactions)
 
 ALL = [
     startup.Startup(),
@@ -21,4 +21,9 @@ ALL = [
     held_snapshot.HeldSnapshot(),
     memory.Memory(),
     rebalance.Rebalance(),
+    sql_queue.SqlQueue(),
+    share_queue.ShareQueue(),
+    share_queue.ShareLatency(),
+    stressed_queue.QueueBacklog(),
+    stressed_queue.QueueSnapshot(),
 ]

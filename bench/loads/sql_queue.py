@@ -1,0 +1,55 @@
+"""SQL `receive` and `ack` against pgmq's `read` and `delete`, in one database."""
+
+import contextlib
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from load import Found, Row, thousands
+from peers import gateway_on_new_database
+from queue_driver import PARTITIONS, PER_CALL, Queues, install_pgmq
+from queue_load import Lane, QueueLoad, drain, open_pools, throughput_target, vacuum, warm_up
+
+if TYPE_CHECKING:
+    from run import Bench
+
+DATABASE = "sql_queue"
+#: The required ratio to pgmq, by records per call.
+LIMITS = {PER_CALL: 3.0, 1: 1.0}
+#: The partition count of each system. pgmq has no partitions.
+SYSTEMS = {"gateway": PARTITIONS, "pgmq": None, "one partition": 1}
+
+
+class SqlQueue(QueueLoad):
+    name = "sql-queue"
+
+    def lanes(self, bench: "Bench") -> list[str]:
+        return [f"{system}, {per_call}" for per_call in LIMITS for system in SYSTEMS]
+
+    def install(self, bench: "Bench") -> None:
+        install_pgmq(bench.postgres, DATABASE)
+
+    @contextlib.contextmanager
+    def prepared(self, bench: "Bench") -> Iterator[dict[str, Lane]]:
+        with gateway_on_new_database(bench, DATABASE) as gateway, Queues() as queues:
+            self.install(bench)
+            lanes = {}
+            for name in self.lanes(bench):
+                system, per_call = name.split(", ")
+                if partitions := SYSTEMS[system]:
+                    lanes[name] = Lane(queues.topic(gateway, partitions), "sql", int(per_call))
+                else:
+                    lanes[name] = Lane(queues.pgmq(bench.postgres, DATABASE, f"jobs_{per_call}"), "pgmq", int(per_call))
+                lanes[name].fill(bench.sizes)
+            vacuum(bench, DATABASE)
+            open_pools(lanes.values())
+            warm_up(bench, lanes.values())
+            yield lanes
+            drain(lanes.values())
+
+    def rows(self, found: Found) -> list[Row]:
+        rows = []
+        for per_call, limit in LIMITS.items():
+            row = throughput_target(found, f"SQL queue, {per_call} per call", f"gateway, {per_call}", f"pgmq, {per_call}", limit, "pgmq")
+            row.behind += f"; one partition {thousands(found.median(f'one partition, {per_call}', 'records_per_s'))}"
+            rows.append(row)
+        return rows

@@ -1,0 +1,69 @@
+"""Builds and controls the Go program in workers/, which fills a queue and runs workers on it."""
+
+import contextlib
+import json
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+from typing import IO, Optional
+
+from clients import running
+from machine import ROOT, WORK
+from peers import Gateway, Server
+from postgres import Postgres
+from tools import COMPAT_TESTS, run
+
+SOURCE = ROOT / "bench/workers"
+WORKERS = 8
+PARTITIONS = 8
+#: Records per call, unless a lane specifies another number.
+PER_CALL = 100
+
+
+class Queue:
+    def __init__(self, process: "subprocess.Popen[str]", log: IO[bytes]) -> None:
+        self.process, self.log = process, log
+
+    def call(self, command: str) -> dict[str, float]:
+        """Runs one of the commands in workers/main.go."""
+        assert self.process.stdin and self.process.stdout
+        with contextlib.suppress(BrokenPipeError):
+            print(command, file=self.process.stdin, flush=True)
+        if response := self.process.stdout.readline():
+            return dict(json.loads(response))
+        self.log.seek(0)
+        raise RuntimeError(f"the workers' process ended before or during '{command}':\n{self.log.read(2000).decode(errors='replace')}")
+
+
+class Queues(contextlib.ExitStack):
+    """Creates queues, and stops their workers on exit."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.program = WORK / "workers"
+        run(["go", "build", "-buildvcs=false", "-o", self.program, "."], SOURCE)
+
+    def topic(self, server: Server, partitions: int = PARTITIONS, config: Optional[dict[str, str]] = None) -> Queue:
+        database = ["-database", server.bench.postgres.url(server.database)] if isinstance(server, Gateway) else []
+        topic = server.topic(partitions, config)
+        return self.enter_context(self._start("-topic", topic, "-bootstrap", server.bootstrap, "-partitions", str(partitions), *database))
+
+    def pgmq(self, postgres: Postgres, database: str, name: str) -> Queue:
+        postgres.sql(database, f"SELECT pgmq.create('{name}')")
+        return self.enter_context(self._start("-topic", name, "-database", postgres.url(database)))
+
+    @contextlib.contextmanager
+    def _start(self, *arguments: str) -> Iterator[Queue]:
+        command = [self.program, "-workers", str(WORKERS), *arguments]
+        with tempfile.TemporaryFile() as log, running(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log) as process:
+            yield Queue(process, log)
+
+
+def install_pgmq(postgres: Postgres, database: str) -> None:
+    """Loads pgmq from the SQL script in its Python package, which needs no extension."""
+    environment = WORK / "pgmq"
+    run(["bash", "-c", 'set -e; source "$0/common/python-client.sh"; make_venv "$1" "$2"',
+         COMPAT_TESTS, environment, SOURCE / "requirements.txt"], ROOT)
+    script: Path = next(environment.glob("lib/*/site-packages/pgmq/sql/pgmq.sql"))
+    postgres.psql(database, f"\\i '{script}'")

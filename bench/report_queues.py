@@ -1,0 +1,83 @@
+"""The sections of the queue loads on the benchmark page. See report_sections.py."""
+
+from load import Found, Sizes
+from loads.sql_queue import LIMITS
+from loads.stressed_queue import BACKLOG_FACTOR, BASELINE, READERS, STRESSED, backlog
+from queue_driver import PARTITIONS, PER_CALL, WORKERS
+from report_tables import MISSING, SYSTEMS, Run, cell, number, table
+
+
+def ratio(run: Run, metric: str, lane: str, base: str) -> str:
+    value = Found(run["lanes"]).ratio(metric, lane, base)
+    return MISSING if value is None or lane == base else f"{value:.2f}"
+
+
+def sql_queue(run: Run, sizes: Sizes) -> list[str]:
+    systems = {"gateway": f"`receive` and `ack`, {PARTITIONS} partitions", "one partition": "`receive` and `ack`, one partition",
+               "pgmq": "[pgmq](../../bench/workers/requirements.txt), `read` and `delete`"}
+    rows = [[title, str(per_call), cell(run, f"{system}, {per_call}", "records_per_s"),
+             ratio(run, "records_per_s", f"{system}, {per_call}", f"pgmq, {per_call}")]
+            for per_call in LIMITS for system, title in systems.items()]
+    return [
+        f"""{WORKERS} workers take 100-byte JSON records from a backlog and acknowledge them. Every call is a prepared statement in its own
+        durable transaction and returns all columns to the client, a Go program based on pgx. All queues are in one database, which is
+        vacuumed and analyzed after they are filled. A gateway is running, and the topics store rows.""",
+        f"""The queues take turns for {sizes.queue_rounds} rounds, after one round of warm-up. A round has {sizes.queue_round_records:,}
+        records at {PER_CALL} per call and {sizes.queue_round_calls:,} at one per call. Ratios are medians of the rounds' ratios. The
+        run fails unless every record is received exactly once.""",
+        table(["Queue", "Records per call", "Records/s", "Ratio to pgmq"], rows),
+    ]
+
+
+def share_queue(run: Run, sizes: Sizes) -> list[str]:
+    rows = [[title, cell(run, lane, "records_per_s"), cell(run, lane, "records_per_call"), ratio(run, "records_per_s", lane, "kafka")]
+            for lane, title in SYSTEMS.items() if lane in run["lanes"]]
+    return [
+        f"""{WORKERS} franz-go share consumers accept a backlog in {PARTITIONS} partitions, which was produced in batches of {PER_CALL}
+        records. They request {PER_CALL} records at a time. The gateway commits every acquisition and acknowledgment to disk. Kafka keeps
+        acquisitions in memory and does not flush acknowledgments.""",
+        f"""The groups are stable before the measurement, and Kafka has first delivered {sizes.queue_jvm_warm_up_records:,} records to
+        another share group. The systems take turns for {sizes.queue_rounds} rounds of {sizes.queue_round_records:,} records. A round ends
+        when its acknowledgments are confirmed. The run fails unless every record is received exactly once.""",
+        table(["System", "Records/s", "Records per poll", "Ratio to Kafka"], rows),
+    ]
+
+
+def share_latency(run: Run, sizes: Sizes) -> list[str]:
+    rows = [[title, *(cell(run, f"{lane}, {pool}", metric) for pool in ("share", "consumer") for metric in ("p50_ms", "p95_ms")),
+             ratio(run, "p50_ms", f"{lane}, share", f"{lane}, consumer")]
+            for lane, title in SYSTEMS.items() if f"{lane}, share" in run["lanes"]]
+    return [
+        f"""{WORKERS} franz-go consumers wait on {PARTITIONS} partitions. A producer sends one record, and the next one 10 ms after a
+        consumer has received it. The latency is the time from the produce call until the consumer's poll returns. The ordinary consumers
+        are assigned their partitions directly and commit no offsets. Each of the {sizes.queue_rounds} rounds has {sizes.queue_pings}
+        records.""",
+        table(["System", "Share, median (ms)", "Share, p95 (ms)", "Ordinary, median (ms)", "Ordinary, p95 (ms)", "Ratio of medians"], rows),
+    ]
+
+
+def stress_table(run: Run, title: str) -> str:
+    rows = [[reader[0].upper() + reader[1:], *(cell(run, f"{side}, {reader}", "records_per_s") for side in (BASELINE, STRESSED)),
+             ratio(run, "records_per_s", f"{STRESSED}, {reader}", f"{BASELINE}, {reader}")] for reader in READERS]
+    return table(["Workers", "Baseline (records/s)", f"{title} (records/s)", "Ratio"], rows)
+
+
+def queue_backlog(run: Run, sizes: Sizes) -> list[str]:
+    return [
+        f"""Two databases each have a gateway and a topic that stores rows. One topic starts with {backlog(sizes):,} records and the other
+        with {BACKLOG_FACTOR * backlog(sizes):,}. On each, a group of [SQL workers](#sql-workers) and a group of
+        [share consumers](#share-consumers) take turns as in those sections.""",
+        stress_table(run, "Long backlog"),
+    ]
+
+
+def queue_snapshot(run: Run, sizes: Sizes) -> list[str]:
+    return [
+        f"""Two databases each have a gateway and a topic that stores rows. In one database, a REPEATABLE READ transaction holds its
+        snapshot, so PostgreSQL cannot remove dead rows. For {sizes.held_seconds / 60:g} minutes, each topic gets
+        {sizes.queue_flow_per_s:,} records per second in batches of ten. A group of SQL workers and a group of share consumers each accept
+        all of them; the slowest group averaged {number(run['extra']['flow_per_s'])} records per second.""",
+        f"""Both topics then get a backlog of {backlog(sizes):,} records, and both databases are vacuumed. With the snapshot still held, the
+        same [SQL workers](#sql-workers) and [share consumers](#share-consumers) take turns as in those sections.""",
+        stress_table(run, "Old snapshot"),
+    ]
