@@ -1,215 +1,17 @@
 -- Records that SQL sends within transactions of its own (storage.md D19). They wait in kafka_outbox, so that no partition is
 -- locked until such a transaction ends, and a gateway appends them when it has committed.
 
--- step: the partition of a key
--- As pgQueue's clients choose it: CRC-32, here four bits at a time, modulo the number of partitions.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_partition_of(key text, partition_count int)
-RETURNS int
-LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
-SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    steps CONSTANT bigint[] := '{0,498536548,997073096,651767980,1994146192,1802195444,1303535960,1342533948,
-        3988292384,4027552580,3604390888,3412177804,2607071920,2262029012,2685067896,3183342108}';
-    bytes CONSTANT bytea := convert_to(key, 'UTF8');
-    crc   bigint := 4294967295;
-BEGIN
-    FOR i IN 0 .. length(bytes) - 1 LOOP
-        crc := crc # get_byte(bytes, i);
-        crc := steps[(crc & 15) + 1] # (crc >> 4);
-        crc := steps[(crc & 15) + 1] # (crc >> 4);
-    END LOOP;
-    RETURN (crc # 4294967295) % partition_count;
-END
-$$;
-
--- step: the partition of a key by murmur2
--- As Kafka's Java producer chooses it (BuiltInPartitioner.partitionForKey). The multiplier is below 2^31, so every product
--- fits in a bigint.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_murmur2_partition(key text, partition_count int)
-RETURNS int
-LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
-SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    seed       CONSTANT bigint := 2538058380;
-    multiplier CONSTANT bigint := 1540483477;
-    mask       CONSTANT bigint := 4294967295;
-    bytes      CONSTANT bytea := convert_to(key, 'UTF8');
-    hash       bigint := seed # length(bytes);
-    word       bigint := 0;
-BEGIN
-    FOR i IN 0 .. length(bytes) - 1 LOOP
-        word := word | (get_byte(bytes, i)::bigint << (i % 4 * 8));
-        IF i % 4 = 3 THEN
-            word := (word * multiplier) & mask;
-            hash := ((hash * multiplier) # ((word # (word >> 24)) * multiplier)) & mask;
-            word := 0;
-        END IF;
-    END LOOP;
-    IF length(bytes) % 4 > 0 THEN
-        hash := ((hash # word) * multiplier) & mask;
-    END IF;
-    hash := ((hash # (hash >> 13)) * multiplier) & mask;
-    RETURN ((hash # (hash >> 15)) & 2147483647) % partition_count;
-END
-$$;
-
--- step: validating an element of a header array
--- Returns the header in the form that every client decodes alike, and the bytes of its key and value.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_validate_header(INOUT header jsonb, number bigint, OUT bytes bigint)
-LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
-SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    hint CONSTANT text := 'Pass text headers as an object, {"source": "shop"}, '
-        'or Base64 values as an array, [{"key": "source", "v": "c2hvcA=="}].';
-    member  text;
-    encoded text;
-    unknown jsonb;
-BEGIN
-    IF jsonb_typeof(header->'key') IS DISTINCT FROM 'string' THEN
-        RAISE EXCEPTION 'header % must be an object with a string "key"', number
-            USING ERRCODE = 'invalid_parameter_value', HINT = hint;
-    END IF;
-    -- {"key": "a", "value": "b"} would otherwise arrive as a header without a value.
-    unknown := nullif(header - ARRAY['key', 'kb', 'v'], '{}');
-    IF unknown IS NOT NULL AND NOT header ? 'v' THEN
-        RAISE EXCEPTION 'header % has the unknown member "%" instead of "v"', number, (SELECT min(k) FROM jsonb_object_keys(unknown) k)
-            USING ERRCODE = 'invalid_parameter_value', HINT = hint;
-    END IF;
-    -- DataHub's Python client decodes "v": null as the Base64 text None.
-    header := jsonb_strip_nulls(header);
-    bytes := length(convert_to(header->>'key', 'UTF8')) + coalesce(octet_length(unknown::text), 0);
-    FOREACH member IN ARRAY ARRAY['v', 'kb'] LOOP
-        CONTINUE WHEN NOT header ? member;
-        -- encode() breaks lines after 76 characters.
-        encoded := translate(header->>member, E'\r\n', '');
-        IF jsonb_typeof(header->member) <> 'string' OR octet_length(encoded) % 4 <> 0
-            OR encoded !~ '^[A-Za-z0-9+/]*(?:[AQgw]==|[AEIMQUYcgkosw048]=)?$' THEN
-            RAISE EXCEPTION '"%" of header % must be a padded Base64 string', member, number
-                USING ERRCODE = 'invalid_parameter_value', HINT = hint;
-        END IF;
-        header := header || jsonb_build_object(member, encoded);
-        bytes := bytes + length(decode(encoded, 'base64'));
-    END LOOP;
-END
-$$;
-
--- step: the outbox key of a transaction
--- Another cluster reuses the transaction ids of restored or replicated rows, so the server's start time is mixed into bits 44 to 62.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_key(transaction_id xid8)
-RETURNS xid8
-LANGUAGE sql STABLE AS $$
-    SELECT ($1::text::bigint # ((date_part('microseconds', pg_postmaster_start_time() AT TIME ZONE 'UTC')::bigint & 524287) << 44))::text::xid8
-$$;
-
--- step: sending a record
--- It is in the topic a moment after the COMMIT, and after a ROLLBACK nowhere. In a partition the records of transactions
--- follow one another in the order of the commits, and those of one transaction in the order in which it has sent them.
---
--- key chooses the partition, unless "partition" says it; records without either share one for each transaction. A value that
--- is NULL deletes the key where the topic is compacted. headers: an object of texts, or an array as message.headers has it.
---
--- It has its owner's privileges, so that a role needs no more than to be granted this function.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___send(
-    topic text, key text, value bytea, headers jsonb DEFAULT NULL, "partition" int DEFAULT NULL)
-RETURNS void
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    this CONSTANT xid8 := __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id());
-    found_topic record;
-    of_partition int;
-    partitioner text;
-    stored_headers jsonb;
-    header_bytes bigint;
-    record_bytes bigint;
-    most_bytes bigint;
-BEGIN
-    SELECT t.id, t.partition_count, __SCHEMA__.__PREFIX___kafka_topic_defaults() || coalesce(t.kafka_config, '{}') AS config INTO found_topic
-      FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = $1 AND t.kafka_deleted_at IS NULL;
-    IF NOT FOUND THEN
-        RAISE EXCEPTION 'topic "%" does not exist', $1 USING ERRCODE = 'undefined_object',
-            HINT = 'Create the topic first. Sending from SQL does not create topics.';
-    END IF;
-
-    -- Each header also counts its two length fields, so that the limit bounds the number of empty headers.
-    IF jsonb_typeof($4) = 'object' THEN
-        SELECT jsonb_agg(__SCHEMA__.__PREFIX___kafka_header(h.key, h.value)), sum(2 + length(h.key) + coalesce(length(h.value), 0))
-          INTO stored_headers, header_bytes
-          FROM (SELECT convert_to(e.key, 'UTF8') AS key, convert_to(e.value, 'UTF8') AS value FROM jsonb_each_text($4) e) h;
-    ELSIF jsonb_typeof($4) = 'array' THEN
-        SELECT jsonb_agg(h.header ORDER BY e.number), sum(2 + h.bytes) INTO stored_headers, header_bytes
-          FROM jsonb_array_elements($4) WITH ORDINALITY e(header, number)
-         CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_validate_header(e.header, e.number) h;
-    ELSIF jsonb_typeof($4) <> 'null' THEN
-        RAISE EXCEPTION 'headers must be a JSON object, an array or null, not a JSON %', jsonb_typeof($4)
-            USING ERRCODE = 'invalid_parameter_value';
-    END IF;
-    -- The default is just below the largest response that librdkafka accepts (receive.message.max.bytes).
-    most_bytes := coalesce((found_topic.config->>'max.message.bytes')::bigint, 99000000);
-    record_bytes := coalesce(header_bytes, 0) + coalesce(length(convert_to($2, 'UTF8')), 0) + coalesce(length($3), 0);
-    IF record_bytes > most_bytes THEN
-        RAISE EXCEPTION 'record is too large for topic "%": the maximum is % bytes', $1, most_bytes
-            USING ERRCODE = 'program_limit_exceeded',
-            DETAIL = format('The key, value and headers total %s bytes.', record_bytes),
-            HINT = 'Send a smaller record or raise max.message.bytes for the topic.';
-    END IF;
-
-    partitioner := coalesce(found_topic.config->>'pgqueue.partitioner', 'crc32');
-    IF $5 IS NOT NULL THEN
-        of_partition := $5;
-    ELSIF $2 IS NULL THEN
-        of_partition := this::text::numeric % found_topic.partition_count;
-    ELSIF partitioner = 'crc32' THEN
-        of_partition := __SCHEMA__.__PREFIX___kafka_partition_of($2, found_topic.partition_count);
-    ELSIF partitioner = 'murmur2' THEN
-        of_partition := __SCHEMA__.__PREFIX___kafka_murmur2_partition($2, found_topic.partition_count);
-    ELSE
-        RAISE EXCEPTION 'pgqueue.partitioner of topic % must be crc32 or murmur2, not "%"', $1, partitioner
-            USING ERRCODE = 'invalid_parameter_value';
-    END IF;
-    IF of_partition NOT BETWEEN 0 AND found_topic.partition_count - 1 THEN
-        RAISE EXCEPTION 'partition % of topic "%" does not exist', of_partition, $1 USING ERRCODE = 'undefined_object',
-            HINT = format('Specify a partition from 0 to %s, or omit the argument.', found_topic.partition_count - 1);
-    ELSIF $2 IS NULL AND found_topic.config->>'cleanup.policy' LIKE '%compact%' THEN
-        RAISE EXCEPTION 'compacted topic "%" requires a record key', $1 USING ERRCODE = 'null_value_not_allowed';
-    END IF;
-
-    -- Senders never read the outbox tables: under SERIALIZABLE a read conflicts with every other sender's insert.
-    -- ON CONFLICT takes no predicate lock.
-    INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id)
-    VALUES (this, found_topic.id, of_partition) ON CONFLICT DO NOTHING;
-    INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox (transaction_id, topic_id, partition_id, key, value, headers)
-    VALUES (this, found_topic.id, of_partition, $2, $3, stored_headers);
-END
-$$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___send(text, text, bytea, jsonb, int) FROM PUBLIC;
-
--- step: sending text and JSON
--- Both send the value as UTF-8. They run with the caller's privileges, so the grant on send controls all three functions.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___send_text(
-    topic text, key text, value text, headers jsonb DEFAULT NULL, "partition" int DEFAULT NULL)
-RETURNS void
-LANGUAGE plpgsql VOLATILE
+-- step: a key as text
+-- NULL if the database's encoding cannot hold it (storage.md D4).
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_key_text(key bytea)
+RETURNS text
+LANGUAGE plpgsql IMMUTABLE STRICT
 SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    PERFORM __SCHEMA__.__PREFIX___send($1, $2, convert_to($3, 'UTF8'), $4, $5);
-END
-$$;
-
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___send_json(
-    topic text, key text, value jsonb, headers jsonb DEFAULT NULL, "partition" int DEFAULT NULL)
-RETURNS void
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-AS $$
-BEGIN
-    PERFORM __SCHEMA__.__PREFIX___send($1, $2, convert_to($3::text, 'UTF8'), $4, $5);
+    RETURN CASE WHEN convert_to(convert_from(key, 'UTF8'), 'UTF8') = key THEN convert_from(key, 'UTF8') END;
+EXCEPTION WHEN character_not_in_repertoire OR untranslatable_character THEN
+    RETURN NULL;
 END
 $$;
 
@@ -225,7 +27,8 @@ AS $$
 #variable_conflict use_column
 BEGIN
     WITH next AS MATERIALIZED (
-        SELECT o.*, row_number() OVER (ORDER BY c."position", o.id) AS number
+        SELECT o.*, row_number() OVER (ORDER BY c."position", o.id) AS number,
+               coalesce(o.key, __SCHEMA__.__PREFIX___kafka_key_text(o.binary_key)) AS text_key
           FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c
                  WHERE c.topic_id = $1 AND c.partition_id = $2 AND c."position" IS NOT NULL
                  ORDER BY c."position" LIMIT $4) c
@@ -238,9 +41,12 @@ BEGIN
          WHERE o.transaction_id = n.transaction_id AND o.topic_id = n.topic_id AND o.partition_id = n.partition_id AND o.id = n.id
     )
     INSERT INTO __SCHEMA__.__PREFIX___message
-        (topic_id, partition_id, enqueue_seq, routing_key, payload, headers, kafka_flags, kafka_max_timestamp)
-    SELECT n.topic_id, n.partition_id, $3 + n.number - 1, coalesce(n.key, ''), coalesce(n.value, ''), n.headers,
-           nullif((n.key IS NULL)::int + 2 * (n.value IS NULL)::int, 0), $5
+        (topic_id, partition_id, enqueue_seq, priority, kafka_deliver_at, routing_key, kafka_key, payload, headers, kafka_flags,
+         kafka_max_timestamp)
+    SELECT n.topic_id, n.partition_id, $3 + n.number - 1, coalesce(n.priority, 5), n.deliver_at,
+           coalesce(n.text_key, E'\\x' || encode(n.binary_key, 'hex'), ''), CASE WHEN n.text_key IS NULL THEN n.binary_key END,
+           coalesce(n.value, ''), n.headers,
+           nullif(CASE WHEN n.text_key IS NOT NULL THEN 0 WHEN n.binary_key IS NULL THEN 1 ELSE 4 END + 2 * (n.value IS NULL)::int, 0), $5
       FROM next n ORDER BY n.number;
 END
 $$;

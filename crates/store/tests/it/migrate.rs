@@ -7,7 +7,7 @@ use testkit::TestDatabase;
 use crate::{ADVISORY_LOCKS, number, run, texts};
 
 pub const DATAHUB_MADE: &str = include_str!("sql/datahub_made.sql");
-pub const SCRIPTS: [&str; 48] = [
+pub const SCRIPTS: [&str; 52] = [
     "V001__pgqueue.sql",
     "V002__gateway.sql",
     "V003__groups.sql",
@@ -54,7 +54,11 @@ pub const SCRIPTS: [&str; 48] = [
     "R__kafka_sequences.sql",
     "R__kafka_recovery.sql",
     "R__records.sql",
+    "R__send_arguments.sql",
+    "R__send.sql",
     "R__outbox.sql",
+    "R__topic_configs.sql",
+    "R__create_topic.sql",
     "R__privileges.sql",
 ];
 

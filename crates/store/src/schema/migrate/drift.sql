@@ -26,10 +26,10 @@ SELECT format('role %s has an unnecessary EXECUTE privilege on trigger function 
  WHERE f.is_definer AND f.is_trigger
    AND a.grantee NOT IN (0, f.proowner, (SELECT c.relowner FROM pg_class c WHERE c.oid = to_regclass($2)))
 UNION
-SELECT format('role %s can execute send but not %s', a.grantee::regrole, wrapper.signature),
+SELECT format('role %s can execute %s but not %s', a.grantee::regrole, substring(send.proname from 'send(?:_batch)?$'), wrapper.signature),
        false, format('GRANT EXECUTE ON FUNCTION %s TO %s', wrapper.signature, a.grantee::regrole)
   FROM functions send, aclexplode(send.acl) a, functions wrapper
- WHERE send.proname LIKE '%send' AND wrapper.proname IN (send.proname || '_json', send.proname || '_text')
+ WHERE send.proname ~ '_send(_batch)?$' AND wrapper.proname IN (send.proname || '_json', send.proname || '_text')
    AND a.grantee <> 0 AND NOT has_function_privilege(a.grantee, wrapper.oid, 'EXECUTE')
 UNION
 SELECT format('function %s is not SECURITY %s', f.signature, expected.mode),

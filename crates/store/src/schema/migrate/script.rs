@@ -83,7 +83,7 @@ pub(super) static VERSIONED: [Script; 24] = [
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 23] = [
+pub(super) static REPEATABLE: [Script; 27] = [
     script!("R__functions.sql"),
     script!("R__kafka_segments.sql"),
     script!("R__kafka_transactions.sql"),
@@ -105,7 +105,11 @@ pub(super) static REPEATABLE: [Script; 23] = [
     script!("R__kafka_sequences.sql"),
     script!("R__kafka_recovery.sql"),
     script!("R__records.sql"),
+    script!("R__send_arguments.sql"),
+    script!("R__send.sql"),
     script!("R__outbox.sql"),
+    script!("R__topic_configs.sql"),
+    script!("R__create_topic.sql"),
     script!("R__privileges.sql"),
 ];
 

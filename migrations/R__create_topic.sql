@@ -1,0 +1,65 @@
+-- Creates a topic from SQL, with the same row that CreateTopics writes (crates/store/src/catalog/topics.rs).
+
+-- step: create_topic
+-- Returns false and changes nothing if the topic exists. Unlike CreateTopics it does not lock kafka_config, because the
+-- caller's transaction may stay open and would block all other topic creation.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___create_topic(topic text, partitions int DEFAULT NULL, configs jsonb DEFAULT NULL)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    options   CONSTANT jsonb := (SELECT c.configs FROM __SCHEMA__.__PREFIX___kafka_config c WHERE c.resource_type = 'topic-static');
+    defaults  CONSTANT jsonb := __SCHEMA__.__PREFIX___kafka_topic_defaults();
+    own       jsonb;
+    existing  text;
+    violated  text;
+BEGIN
+    IF topic IS NULL OR topic COLLATE "C" !~ '^[A-Za-z0-9._-]{1,249}$' OR topic IN ('.', '..') THEN
+        RAISE EXCEPTION 'invalid topic name "%"', topic USING ERRCODE = 'invalid_parameter_value',
+            HINT = 'A topic name has 1 to 249 ASCII letters, digits, periods, underscores and hyphens, and is not "." or "..".';
+    ELSIF topic IN ('__cluster_metadata', '__consumer_offsets', '__share_group_state', '__transaction_state') THEN
+        RAISE EXCEPTION 'topic name "%" is reserved for an internal Kafka topic', topic USING ERRCODE = 'invalid_parameter_value';
+    ELSIF partitions NOT BETWEEN 1 AND 4096 THEN
+        RAISE EXCEPTION 'partitions must be from 1 to 4096, not %', partitions USING ERRCODE = 'invalid_parameter_value';
+    END IF;
+    own := __SCHEMA__.__PREFIX___kafka_validate_topic_configs(configs);
+
+    IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = $1) THEN
+        RETURN false;
+    ELSIF topic ~ '[._]' THEN
+        SELECT t.topic_name INTO existing FROM __SCHEMA__.__PREFIX___topic t
+         WHERE replace(t.topic_name, '.', '_') = replace($1, '.', '_') AND t.topic_name <> $1 LIMIT 1;
+        IF FOUND THEN
+            RAISE EXCEPTION 'topic "%" collides with existing topic "%": the names differ only in periods and underscores',
+                topic, existing USING ERRCODE = 'invalid_parameter_value';
+        END IF;
+    END IF;
+
+    IF options->>'pgqueue.storage.format' = 'batches' AND coalesce((defaults || own)->>'cleanup.policy', '') NOT LIKE '%compact%' THEN
+        own := '{"pgqueue.storage.format": "batches"}' || own;
+    END IF;
+    -- ON CONFLICT would raise a serialization failure for a topic that is newer than the caller's snapshot.
+    BEGIN
+        INSERT INTO __SCHEMA__.__PREFIX___topic (topic_name, partition_count, retention_max_age_seconds, max_rows_per_topic,
+            max_total_payload_bytes, aggressive_retention, kafka_config)
+        VALUES ($1, coalesce($2, (options->>'num.partitions')::int, 2),
+            coalesce(__SCHEMA__.__PREFIX___kafka_age_seconds(
+                coalesce((own->>'retention.ms')::bigint::text, defaults->>'retention.ms', '604800000')), 0),
+            coalesce((own->>'pgqueue.max_rows_per_topic')::bigint, 0), coalesce((own->>'pgqueue.max_total_payload_bytes')::bigint, 0),
+            coalesce((own->>'pgqueue.aggressive_retention')::boolean, false),
+            own - ARRAY['pgqueue.max_rows_per_topic', 'pgqueue.max_total_payload_bytes', 'pgqueue.aggressive_retention']);
+    EXCEPTION WHEN unique_violation THEN
+        GET STACKED DIAGNOSTICS violated = CONSTRAINT_NAME;
+        -- An identity sequence that lags behind the table is an error.
+        IF EXISTS (SELECT FROM pg_constraint c
+                    WHERE c.conrelid = '__SCHEMA__.__PREFIX___topic'::regclass AND c.contype = 'p' AND c.conname = violated) THEN
+            RAISE;
+        END IF;
+        RETURN false;
+    END;
+    RETURN true;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___create_topic(text, int, jsonb) FROM PUBLIC;
