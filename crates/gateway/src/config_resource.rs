@@ -6,6 +6,7 @@
 mod advertised;
 mod alter;
 mod broker;
+mod broker_share;
 mod change;
 mod client_metrics;
 mod client_pattern;

@@ -33,6 +33,9 @@ const NOT_APPLICABLE: &[&str] = &[
     // Threads, buffers and segment files
     "num.*.threads*", "num.replica.*", "background.threads", "socket.*.buffer.bytes", "queued.max.*", "log.segment.*",
     "log.roll.*", "log.flush.*", "log.index.*", "log.cleaner.*", "log.preallocate", "log.message.format.version",
+    // Internals of Kafka's share groups
+    "share.fetch.purgatory.*", "group.share.*.class.name", "group.share.initialize.*", "group.share.assignor*",
+    "group.share.enable",
     // Start scripts
     "allow.plaintext.listener", "port.number", "volume.dir", "daemon.*", "skip.kraft.storage.init", "restart.*",
     // Other services in the same image

@@ -74,7 +74,7 @@ pub(super) async fn handle(
             Kind::GROUP | Kind::CLIENT_METRICS if name.is_empty() => {
                 Err(Refusal::invalid_request("the resource name must not be empty"))
             }
-            Kind::GROUP => Ok(described(config_resource::group_entries(&set, &ctx.shared.config.consumer_groups))),
+            Kind::GROUP => Ok(described(config_resource::group_entries(&set, &ctx.shared.config))),
             Kind::CLIENT_METRICS => Ok(described(config_resource::client_metrics_entries(&set))),
             other => Err(Refusal::invalid_request(format!(
                 "resource type {other} is not supported; use a topic, broker, group or client metrics resource"

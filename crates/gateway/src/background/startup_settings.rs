@@ -21,8 +21,14 @@ pub(super) async fn store(config: &ServerConfig, store: &Store) -> Result<(), St
             warn!(configured, stored, "the database already has another cluster ID; keeping the stored ID");
         }
     }
-    if let Some(defaults) = &config.topics.defaults {
-        store_topic_defaults(defaults, store).await?;
+    if let Some(defaults) = &config.topics.defaults
+        && let Some(previous) = replace_configs(ConfigResource::BrokerStatic, defaults, store).await?
+    {
+        info!(?previous, ?defaults, "stored the topic defaults of the Kafka configuration");
+    }
+    let defaults = config.share_groups.sql_settings();
+    if let Some(previous) = replace_configs(ConfigResource::GroupStatic, &defaults, store).await? {
+        info!(?previous, ?defaults, "stored the queue defaults; they apply to all gateways and SQL workers");
     }
     let iterations = NonZeroU32::new(DEFAULT_ITERATIONS).unwrap_or(NonZeroU32::MIN);
     let change = |user: &ScramUser| {
@@ -39,12 +45,16 @@ pub(super) async fn store(config: &ServerConfig, store: &Store) -> Result<(), St
     Ok(())
 }
 
-async fn store_topic_defaults(defaults: &BTreeMap<String, String>, store: &Store) -> Result<(), StoreError> {
-    let previous = store.catalog.configs(&[ConfigResource::BrokerStatic]).await?.pop().unwrap_or_default();
-    if previous != *defaults {
-        let replace = |_: &_| Ok::<_, Infallible>(defaults.clone());
-        let Ok(()) = store.catalog.alter_configs(ConfigResource::BrokerStatic, replace).await?;
-        info!(?previous, ?defaults, "stored the topic defaults of the Kafka configuration");
+/// Returns the previous configurations if they were different.
+async fn replace_configs(
+    resource: ConfigResource<'_>,
+    configs: &BTreeMap<String, String>,
+    store: &Store,
+) -> Result<Option<BTreeMap<String, String>>, StoreError> {
+    let previous = store.catalog.configs(&[resource]).await?.pop().unwrap_or_default();
+    if previous == *configs {
+        return Ok(None);
     }
-    Ok(())
+    let Ok(()) = store.catalog.alter_configs(resource, |_| Ok::<_, Infallible>(configs.clone())).await?;
+    Ok(Some(previous))
 }

@@ -82,6 +82,19 @@ impl GroupOverride {
         let stored = configs.get(self.name).and_then(|value| value.parse::<i32>().ok());
         stored.map_or(self.default, |value| value.max(*self.range.start()).min(*self.range.end()))
     }
+
+    /// Checks the option against the options that hold its limits.
+    pub(super) fn check(&self) -> Result<(), Contradiction> {
+        Contradiction::unless(self.range.contains(&self.default), || {
+            let name = self.name.replace('.', "-");
+            let (protocol, flag) = name.split_once('-').unwrap_or_default();
+            let (default, min, max) = (self.default, self.range.start(), self.range.end());
+            format!(
+                "--group-{protocol}-{flag} {default} must be between --group-{protocol}-min-{flag} {min} and \
+                 --group-{protocol}-max-{flag} {max}"
+            )
+        })
+    }
 }
 
 impl ConsumerGroupsConfig {
@@ -129,15 +142,7 @@ impl ConsumerGroupsConfig {
     }
 
     pub(super) fn check(&self) -> Result<(), Contradiction> {
-        for GroupOverride { name, default, range } in self.overrides() {
-            Contradiction::unless(range.contains(&default), || {
-                let (flag, (min, max)) = (name.trim_start_matches("consumer.").replace('.', "-"), range.into_inner());
-                format!(
-                    "--group-consumer-{flag} {default} must be between --group-consumer-min-{flag} {min} and \
-                     --group-consumer-max-{flag} {max}"
-                )
-            })?;
-        }
+        self.overrides().iter().try_for_each(GroupOverride::check)?;
         let (interval, timeout) = (self.group_consumer_heartbeat_interval_ms, self.group_consumer_session_timeout_ms);
         Contradiction::unless(interval < timeout, || {
             format!(

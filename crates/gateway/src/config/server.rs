@@ -5,7 +5,7 @@ use clap::Args;
 use super::{
     Addresses, AuthorizerConfig, ByListener, ClientAuth, ConsumerGroupsConfig, Contradiction, GroupsConfig, HostPort,
     LimitsConfig, ListenAddress, ListenerConfig, ListenerSecurity, MaintenanceConfig, Mechanism, SaslConfig,
-    SecurityProtocol, TlsConfig, TopicsConfig, TransactionsConfig, listeners::Listeners,
+    SecurityProtocol, ShareGroupsConfig, TlsConfig, TopicsConfig, TransactionsConfig, listeners::Listeners,
 };
 
 /// Everything but the store: the ports, and what is served on them. Where Apache Kafka has an option too, its name
@@ -110,6 +110,9 @@ pub struct ServerConfig {
     pub consumer_groups: ConsumerGroupsConfig,
 
     #[command(flatten)]
+    pub share_groups: ShareGroupsConfig,
+
+    #[command(flatten)]
     pub transactions: TransactionsConfig,
 
     #[command(flatten)]
@@ -182,6 +185,7 @@ impl ServerConfig {
         self.sasl.oauth_bearer.check(self.enables_oauth_bearer())?;
         self.groups.check()?;
         self.consumer_groups.check()?;
+        self.share_groups.check()?;
         self.limits.check()
     }
 }

@@ -77,7 +77,7 @@ async fn alter_one(ctx: &RequestContext, alteration: Alteration<'_>, validate_on
     let apply = |present: &BTreeMap<String, String>| {
         let configs = changes.apply(kind, present)?;
         if kind == Kind::Group {
-            let checked = group::check_limits(&configs, &ctx.shared.config.consumer_groups);
+            let checked = group::check_limits(present, &configs, &ctx.shared.config);
             checked.map_err(|reason| Refusal::new(ErrorCode::InvalidConfig, reason))?;
         }
         Ok::<_, Refusal>(configs)

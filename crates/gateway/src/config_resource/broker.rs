@@ -42,8 +42,15 @@ pub(super) struct FixedConfig {
 }
 
 /// Names that tools read on start and that no option sets: name, type, value, documentation.
-const FIXED: [(&str, ConfigType, &str, &str); 6] = [
+const FIXED: [(&str, ConfigType, &str, &str); 8] = [
     ("default.replication.factor", ConfigType::Int, "1", "Always 1: PostgreSQL provides replication."),
+    (
+        "errors.deadletterqueue.auto.create.topics.enable",
+        ConfigType::Boolean,
+        "false",
+        "Always false: create the topic.",
+    ),
+    ("group.share.assignors", ConfigType::List, "simple", "Server-side assignor of share groups."),
     ("group.coordinator.rebalance.protocols", ConfigType::List, "classic,consumer", "Supported group protocols."),
     ("offsets.topic.replication.factor", ConfigType::Int, "1", "Always 1: offsets are stored in PostgreSQL."),
     (
@@ -227,6 +234,7 @@ pub(super) fn fixed(config: &ServerConfig, advertised: String, defaults: &Server
     for (name, kind, value, documentation) in FIXED {
         add(name, kind, value.to_owned(), value.to_owned(), documentation);
     }
+    list.extend(super::broker_share::fixed(&config.share_groups, &defaults.share_groups));
     list
 }
 

@@ -1,6 +1,7 @@
 //! What a configuration is, on whatever it is set: type, default, valid values, and what it does here.
 
 use super::client_pattern::{ClientPattern, PROPERTIES};
+use crate::config::ShareOffsetReset;
 
 /// Type of a configuration, as numbered in DescribeConfigs answers
 /// (Kafka: `DescribeConfigsResponse.ConfigType`).
@@ -132,7 +133,7 @@ impl Rule {
             Self::OneOf(words) | Self::Only(words, _) => words.contains(&value),
             Self::ListOf(words) => list(value).all(|item| words.contains(&item)),
             Self::ThrottledReplicas => value == "*" || list(value).all(is_partition_and_broker),
-            Self::OffsetReset => ["earliest", "latest"].contains(&value) || value.starts_with("by_duration:P"),
+            Self::OffsetReset => ShareOffsetReset::parse(value).is_some(),
             Self::ClientMatch => list(value).all(|item| ClientPattern::parse(item).is_some()),
         }
     }

@@ -11,7 +11,7 @@ use super::{
     group, topic,
 };
 use crate::{
-    config::{Config, ConsumerGroupsConfig, ServerConfig},
+    config::{Config, ServerConfig},
     context::Shared,
 };
 
@@ -146,8 +146,8 @@ pub(crate) fn cluster_entries(brokers: &BrokerConfigs<'_>) -> Vec<Entry> {
 }
 
 /// All configurations of a group on which these are set.
-pub(crate) fn group_entries(set: &Configs, options: &ConsumerGroupsConfig) -> Vec<Entry> {
-    let overrides = options.overrides();
+pub(crate) fn group_entries(set: &Configs, options: &ServerConfig) -> Vec<Entry> {
+    let overrides = group::overrides(options);
     let entry = |def: &'static ConfigDef| {
         let own =
             set.get(def.name).map(|value| Synonym { name: def.name, value: def.told(value), source: Source::Group });

@@ -17,7 +17,10 @@ use super::{
     handle::Coordinator,
     topic_snapshot::{AuthorizedTopics, TopicSnapshot},
 };
-use crate::{acl::Authorizer, config::ConsumerGroupsConfig};
+use crate::{
+    acl::Authorizer,
+    config::{ConsumerGroupsConfig, ServerConfig, ShareDeliveryConfig, ShareGroupsConfig},
+};
 
 /// How long a change made through another gateway or by SQL can go unnoticed by a heartbeat.
 const MAX_AGE: Duration = Duration::from_secs(1);
@@ -27,6 +30,7 @@ const MAX_WAIT: Duration = Duration::from_millis(250);
 #[derive(Debug)]
 pub(super) struct EnvironmentCache {
     pub(super) config: ConsumerGroupsConfig,
+    share_config: ShareGroupsConfig,
     authorizer: Arc<Authorizer>,
     cached: Mutex<Cached>,
     /// Held during a refresh, so that concurrent requests share one.
@@ -45,8 +49,14 @@ struct Cached {
 }
 
 impl EnvironmentCache {
-    pub(super) fn new(config: ConsumerGroupsConfig, authorizer: Arc<Authorizer>) -> EnvironmentCache {
-        EnvironmentCache { config, authorizer, cached: Mutex::default(), refreshing: Arc::default() }
+    pub(super) fn new(config: &ServerConfig, authorizer: Arc<Authorizer>) -> EnvironmentCache {
+        EnvironmentCache {
+            config: config.consumer_groups.clone(),
+            share_config: config.share_groups.clone(),
+            authorizer,
+            cached: Mutex::default(),
+            refreshing: Arc::default(),
+        }
     }
 
     pub(super) fn get(&self, group_id: &str) -> Environment {
@@ -90,6 +100,23 @@ impl Coordinator {
     /// Reports that this gateway has changed a topic or a group configuration, so that the next heartbeat sees it.
     pub(crate) fn invalidate_environment(&self) {
         self.environments.cached().changed_at = Some(Instant::now());
+    }
+
+    /// The delivery settings of a share group, which any gateway can look up. They are normally at most a second old;
+    /// with `is_current`, they reflect every committed change.
+    pub(crate) async fn share_delivery_config(
+        self: &Arc<Self>,
+        group_id: &str,
+        is_current: bool,
+    ) -> Result<ShareDeliveryConfig, StoreError> {
+        let environments = &self.environments;
+        if is_current || environments.cached().read_at.is_none() {
+            environments.refresh(&self.store.catalog).await?;
+        } else {
+            self.try_refresh_environment().await;
+        }
+        let cached = environments.cached();
+        Ok(environments.share_config.delivery_for_group(cached.group_configs.get(group_id).unwrap_or(&BTreeMap::new())))
     }
 
     /// Refreshes a stale cache, but waits only briefly: heartbeats must succeed while PostgreSQL is unavailable.

@@ -48,7 +48,7 @@ impl Coordinator {
             membership,
             shutdown,
             settings: config.groups.settings(),
-            environments: EnvironmentCache::new(config.consumer_groups.clone(), authorizer),
+            environments: EnvironmentCache::new(config, authorizer),
             offsets_retention: Duration::from_secs(u64::from(config.groups.offsets_retention_minutes) * 60),
             clock: MonotonicClock::new(),
             slots: RwLock::default(),

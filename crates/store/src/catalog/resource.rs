@@ -25,6 +25,8 @@ pub enum ConfigResource<'a> {
     BrokerDefault,
     /// Defaults of topic configurations from the gateways' startup settings, which the two above override.
     BrokerStatic,
+    /// Defaults of the group configurations that SQL functions read, from the gateways' startup settings.
+    GroupStatic,
     /// By its id.
     Group(&'a str),
     /// A subscription to metrics of clients, by its name (KIP-714).
@@ -45,6 +47,7 @@ impl ConfigResource<'_> {
             Self::Broker => ("broker", Cow::Borrowed("")),
             Self::BrokerDefault => ("broker-default", Cow::Borrowed("")),
             Self::BrokerStatic => ("broker-static", Cow::Borrowed("")),
+            Self::GroupStatic => ("group-static", Cow::Borrowed("")),
             Self::Group(id) => (GROUP, encoding.stored(id)),
             Self::ClientMetrics(name) => (CLIENT_METRICS, encoding.stored(name)),
         }
