@@ -4,7 +4,7 @@
 //! [`Groups`] (what consumer groups leave in the tables), [`Cluster`] (gateways, leadership, coordinator
 //! slots), [`Catalog`] (topics), [`Retention`] (what goes, and when), [`Transactions`] (of Kafka's producers),
 //! [`Conversion`] (stored records in another format), [`Recovery`] (restores and failovers),
-//! [`Security`] (passwords and ACLs) and [`Schema`] (tables and time
+//! [`Queues`] (delivery state), [`Security`] (passwords and ACLs) and [`Schema`] (tables and time
 //! partitions). Each owns its state
 //! and is the only one to touch it; they share the [`Database`](database::Database).
 
@@ -19,6 +19,7 @@ mod groups;
 mod log;
 mod offset;
 mod partition;
+mod queue;
 mod record;
 mod recovery;
 mod retention;
@@ -48,6 +49,7 @@ pub use log::{
 };
 pub use offset::{Offset, Seq};
 pub use partition::PartitionKey;
+pub use queue::Queues;
 pub use record::{PayloadCompression, STORAGE_FORMAT, StorageFormat};
 pub use recovery::Recovery;
 pub use retention::{Abandoned, ExpiredRecords, Removed, Retention};

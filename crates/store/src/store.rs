@@ -20,6 +20,7 @@ use crate::{
     log::{Log, LogEnd},
     offset::Offset,
     partition::PartitionKey,
+    queue::Queues,
     recovery::Recovery,
     retention::{Removed, Retention},
     schema::Schema,
@@ -32,6 +33,7 @@ use crate::{
 pub struct Store {
     pub log: Log,
     pub groups: Groups,
+    pub queues: Queues,
     pub cluster: Cluster,
     pub catalog: Catalog,
     pub recovery: Recovery,
@@ -75,6 +77,7 @@ impl Store {
         Ok(Store {
             log,
             groups,
+            queues: Queues::new(db.clone()),
             cluster,
             catalog: Catalog::new(db.clone(), move |topic_id| forgetful.forget_topic(topic_id)),
             retention: Retention::new(db.clone(), conversion.clone()),
