@@ -88,7 +88,7 @@ docs: $(GATEWAY) ## regenerates the reference tables and benchmark figures in RE
 	bench/report.py
 	compat-tests/targets/report.py
 
-generate: setup-compat ## what is generated and committed: the table of request fields
+generate: setup-compat ## what is generated and committed: the table of request fields and the missing message codecs
 	$(GENERATE)
 
 soak: soak-loops soak-load ## what takes hours

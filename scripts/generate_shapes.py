@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Writes the table of request fields of crates/wire from the message definitions in Kafka's kafka-clients jar.
+"""Writes the generated files of crates/wire from the message definitions in Kafka's kafka-clients jar.
 
-    generate_shapes.py JAR            writes the table
-    generate_shapes.py JAR --check    fails if the table is not what would be written; ends with "N passed, N failed"
+    generate_shapes.py JAR            writes the table of request fields and the messages that kafka-protocol lacks
+    generate_shapes.py JAR --check    fails if a file is out of date; ends with "N passed, N failed"
 
-In the table are the requests that the crate kafka-protocol decodes, in the versions that both it and the jar know.
-How a definition is read: Kafka's clients/src/main/resources/common/message/README.md.
+The table has the requests of the crate kafka-protocol, in the versions that both it and the jar know, and the generated
+requests in all versions.
 """
 
 import argparse
@@ -14,13 +14,15 @@ import json
 import re
 import subprocess
 import sys
-import zipfile
 from pathlib import Path
+
+import message_structs
+from message_definitions import NEWEST, UnsupportedDefinitionError, common, parse_range, read_jar, snake
 
 ROOT = Path(__file__).resolve().parent.parent
 TABLE = ROOT / "crates/wire/src/shape/generated.rs"
+MESSAGES = ROOT / "crates/wire/src/messages/generated.rs"
 
-NEWEST = 32767
 # The function of schema.rs that makes a field, and what the message crate makes of an array's element.
 SIMPLE = {
     "bool": ("boolean", "bool"),
@@ -38,24 +40,6 @@ SIMPLE = {
 
 # Versions that the message crate does not know and crates/wire/src/by_id.rs reads and writes.
 OWN = {"OffsetCommitRequest": 10, "OffsetFetchRequest": 10}
-
-
-class Unforeseen(Exception):
-    """A definition that schema.rs has no words for."""
-
-
-def without_comments(text):
-    return re.sub(r'("(?:\\.|[^"\\])*")|//[^\n]*', lambda match: match[1] or "", text)
-
-
-def read_jar(path):
-    """Kafka's version, and the definitions of requests by their names."""
-    with zipfile.ZipFile(path) as jar:
-        properties = jar.read("kafka/kafka-version.properties").decode()
-        files = [name for name in jar.namelist() if re.fullmatch(r"common/message/\w+Request\.json", name)]
-        definitions = [json.loads(without_comments(jar.read(name).decode())) for name in files]
-    version = re.search(r"^version=(\S+)", properties, re.MULTILINE)[1]
-    return version, {definition["name"]: definition for definition in definitions}
 
 
 def crate_root():
@@ -82,25 +66,6 @@ class Crate:
         source = (root / f"src/messages/{module}.rs").read_text()
         match = re.search(r"const VERSIONS: VersionRange = VersionRange \{ min: (\d+), max: (\d+) \};", source)
         return int(match[1]), int(match[2])
-
-
-def parse_range(text):
-    """First and last of "3", "0-12", "3+" or "none", which is empty."""
-    if text == "none":
-        return 1, 0
-    match = re.fullmatch(r"(\d+)(?:-(\d+)|(\+))?", text)
-    if not match:
-        raise Unforeseen(f"versions {text!r}")
-    first = int(match[1])
-    return first, NEWEST if match[3] else int(match[2] or first)
-
-
-def common(a, b):
-    return max(a[0], b[0]), min(a[1], b[1])
-
-
-def snake(name):
-    return re.sub(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", "_", name).lower()
 
 
 class Request:
@@ -155,62 +120,76 @@ class Request:
         if null[0] > null[1]:
             return f"structure({name})"
         if null != versions:
-            raise Unforeseen(f"{field['name']} may be null in some of its versions only")
+            raise UnsupportedDefinitionError(f"{field['name']} may be null in some of its versions only")
         return f"nullable_structure({name})"
 
     def presence(self, field, versions, within):
         """The versions of a field, where they are not all, and its tag."""
         if "flexibleVersions" in field:
-            raise Unforeseen(f"{field['name']} has flexible versions of its own")
+            raise UnsupportedDefinitionError(f"{field['name']} has flexible versions of its own")
         text = f".from({versions[0]})" if versions[0] > within[0] else ""
         if versions[1] < within[1]:
             text += f".until({versions[1]})"
         if "tag" in field:
             if common(parse_range(field["taggedVersions"]), within) != versions:
-                raise Unforeseen(f"{field['name']} is tagged in some of its versions only")
+                raise UnsupportedDefinitionError(f"{field['name']} is tagged in some of its versions only")
             text += f".tagged({field['tag']})"
         return text
 
 
-def requests(definitions, crate):
-    """Each request of the table, by key; the requests of the crate that the jar lacks are an error."""
-    for name, module in crate.modules.items():
-        definition = definitions.get(name)
-        if definition is None:
-            raise Unforeseen(f"{name} is not in the jar")
-        first, last = crate.versions[name]
-        versions = common(parse_range(definition["validVersions"]), (first, OWN.get(name, last)))
-        if versions[0] <= versions[1]:
-            yield definition["apiKey"], Request(definition, module, versions, crate.entities).rust()
+def apis(definitions, crate):
+    """The name and versions of each request, by key; a request of the crate that the jar lacks is an error."""
+    versions = {name: (first, OWN.get(name, last)) for name, (first, last) in crate.versions.items()}
+    versions |= {f"{api}Request": (0, NEWEST) for api in message_structs.GENERATED}
+    if missing := versions.keys() - definitions.keys():
+        raise UnsupportedDefinitionError(f"{', '.join(missing)} not in the jar")
+    for name in sorted(versions, key=lambda name: definitions[name]["apiKey"]):
+        first, last = common(parse_range(definitions[name]["validVersions"]), versions[name])
+        if first <= last:
+            yield name, (first, last)
 
 
-def table(jar):
-    kafka, definitions = read_jar(jar)
-    lines = [text for _, text in sorted(requests(definitions, Crate(crate_root())))]
-    source = "\n".join([
+def table(kafka, definitions, crate):
+    lines = [
+        Request(definitions[name], crate.modules.get(name, snake(name)), versions, crate.entities).rust()
+        for name, versions in apis(definitions, crate)
+    ]
+    return "\n".join([
         "//! The fields of every request that the message crate decodes, by key.",
         "//!",
         f"//! @generated by `make generate` (scripts/generate_shapes.py) from kafka-clients {kafka}; not to be edited.",
         "",
-        "use kafka_protocol::messages::*;",
         "use kafka_protocol::protocol::StrBytes;",
         "use uuid::Uuid;",
         "",
         "use super::schema::*;",
+        "use crate::messages::*;",
         "",
         "pub(super) const REQUESTS: &[RequestShape] = &[",
         *(f"{line}," for line in lines),
         "];",
         "",
     ])
+
+
+def formatted(source):
     rustfmt = ["rustfmt", "--edition", "2024", "--config-path", str(ROOT)]
     return subprocess.run(rustfmt, input=source, stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
-def check(wanted):
-    """Prints how the table differs from what it should be; returns whether it does not."""
-    present = TABLE.read_text()
-    names = (f"{TABLE.relative_to(ROOT)}", "make generate")
+def files(jar):
+    """The content of each generated file."""
+    kafka, definitions = read_jar(jar)
+    crate = Crate(crate_root())
+    names = [name.removesuffix("Request") for name, _ in apis(definitions, crate)]
+    messages = message_structs.source(kafka, definitions, names, crate.entities)
+    return {TABLE: formatted(table(kafka, definitions, crate)), MESSAGES: formatted(messages)}
+
+
+def check(path, wanted):
+    """Prints how a file differs from what it should be; returns whether it does not."""
+    present = path.read_text()
+    names = (f"{path.relative_to(ROOT)}", "make generate")
     sys.stdout.writelines(difflib.unified_diff(present.splitlines(True), wanted.splitlines(True), *names))
     return present == wanted
 
@@ -220,11 +199,12 @@ def main():
     parser.add_argument("jar", type=Path)
     parser.add_argument("--check", action="store_true")
     arguments = parser.parse_args()
-    wanted = table(arguments.jar)
+    wanted = files(arguments.jar)
     if not arguments.check:
-        TABLE.write_text(wanted)
+        for path, content in wanted.items():
+            path.write_text(content)
         return 0
-    current = check(wanted)
+    current = all([check(path, content) for path, content in wanted.items()])
     print(f"{current:d} passed, {not current:d} failed")
     return not current
 

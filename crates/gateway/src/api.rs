@@ -30,9 +30,10 @@ mod transaction_code;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use kafka_protocol::messages::{ApiKey, RequestKind, ResponseKind};
+use kafka_protocol::messages::ApiKey;
 use tracing::{debug, field, warn};
 use wire::ErrorCode;
+use wire::messages::{RequestKind, ResponseKind};
 
 pub use self::entry::{Api, Kind};
 pub(crate) use self::{entry::Reply, subject::Subject};
@@ -288,8 +289,11 @@ mod tests {
         assert!(APIS.windows(2).all(|pair| pair[0].key < pair[1].key));
         for api in APIS {
             assert!(0 <= api.min && api.min <= api.served_min && api.served_min <= api.max, "{}", api.name);
-            let codec = ApiKey::try_from(api.key).unwrap().valid_versions();
-            assert!(codec.min <= api.served_min && api.max <= codec.max, "{} is wider than its codec", api.name);
+            for version in [api.served_min, api.max] {
+                let decoded = wire::decode_request(api.key, version, bytes::Bytes::new());
+                let is_unknown = matches!(decoded, Err(wire::DecodeError::UnknownVersion { .. }));
+                assert!(!is_unknown, "{} is wider than its codec", api.name);
+            }
         }
     }
 

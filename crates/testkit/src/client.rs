@@ -5,7 +5,7 @@ use std::{io, net::SocketAddr, time::Duration};
 
 use bytes::{Buf, Bytes, BytesMut};
 use kafka_protocol::{
-    messages::{RequestKind, ResponseHeader, ResponseKind},
+    messages::ResponseHeader,
     protocol::{Decodable, HeaderVersion, Request},
 };
 use tokio::{
@@ -13,6 +13,7 @@ use tokio::{
     net::TcpStream,
     time::timeout,
 };
+use wire::messages::{RequestKind, ResponseKind};
 
 /// No answer of a test takes longer.
 const PATIENCE: Duration = Duration::from_secs(30);

@@ -4,8 +4,9 @@
 //! as one of version 9 whose names are empty, and the ids are taken out or put in. This file can go when the message
 //! crate has these versions.
 
+use crate::messages::RequestKind;
 use bytes::{BufMut, Bytes, BytesMut};
-use kafka_protocol::messages::{ApiKey, RequestKind, TopicName};
+use kafka_protocol::messages::{ApiKey, TopicName};
 use uuid::Uuid;
 
 use crate::shape::{Malformed, RequestShape};

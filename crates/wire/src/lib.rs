@@ -9,6 +9,7 @@ mod error_code;
 mod frame;
 mod header;
 mod message;
+pub mod messages;
 mod shape;
 mod topic_name;
 

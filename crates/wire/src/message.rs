@@ -2,11 +2,11 @@
 //! [`crate::shape`] has walked.
 
 use bytes::{BufMut, Bytes, BytesMut};
-use kafka_protocol::messages::{ApiKey, RequestKind, ResponseKind, TopicName};
 use kafka_protocol::protocol::Encodable;
 use thiserror::Error;
 
 use crate::by_id;
+use crate::messages::{RequestKind, ResponseKind, TopicName};
 use crate::shape::{self, Malformed};
 
 /// Bytes reserved for a response whose size is not worth computing beforehand.
@@ -56,8 +56,7 @@ pub fn decode_request(api_key: i16, api_version: i16, body: Bytes) -> Result<Req
     if known_version != api_version {
         (rest, ids) = by_id::take_ids(shape, &rest)?;
     }
-    let key = message_key(api_key)?;
-    let mut request = RequestKind::decode(key, &mut rest, known_version)
+    let mut request = RequestKind::decode(api_key, &mut rest, known_version)
         .map_err(|error| invalid(api_key, api_version, format!("{error:#}")))?;
     for (id, (_, topic_id)) in ids.into_iter().zip(by_id::topics(&mut request)) {
         *topic_id = id;
@@ -83,17 +82,19 @@ pub fn encode_response(
     response: &ResponseKind,
 ) -> Result<Bytes, EncodeError> {
     let failed = |reason: String| EncodeError { api_key, api_version, reason };
-    let key = ApiKey::try_from(api_key).map_err(|()| failed("unknown API key".to_owned()))?;
+    let header =
+        ResponseKind::header_version(api_key, api_version).ok_or_else(|| failed("unknown API key".to_owned()))?;
     let expected = match response {
         // Records of megabytes: growing would copy them several times.
         ResponseKind::Fetch(fetch) => fetch.compute_size(api_version).map_err(|e| failed(format!("{e:#}")))?,
+        ResponseKind::ShareFetch(fetch) => fetch.compute_size(api_version).map_err(|e| failed(format!("{e:#}")))?,
         _ => USUAL_RESPONSE,
     };
     let mut frame = start_frame(expected);
     frame.put_i32(correlation_id);
     // The response header of ApiVersions is version 0 always, so that any client can read it (KIP-511);
     // the message crate knows that.
-    if key.response_header_version(api_version) >= 1 {
+    if header >= 1 {
         frame.put_u8(0);
     }
     response.encode(&mut frame, api_version).map_err(|e| failed(format!("{e:#}")))?;
@@ -112,7 +113,8 @@ pub fn encode_request(
     request: &RequestKind,
 ) -> Result<Bytes, EncodeError> {
     let failed = |reason: String| EncodeError { api_key, api_version, reason };
-    let key = ApiKey::try_from(api_key).map_err(|()| failed("unknown API key".to_owned()))?;
+    let header =
+        RequestKind::header_version(api_key, api_version).ok_or_else(|| failed("unknown API key".to_owned()))?;
     let mut frame = start_frame(USUAL_RESPONSE);
     frame.put_i16(api_key);
     frame.put_i16(api_version);
@@ -125,7 +127,7 @@ pub fn encode_request(
         }
         None => frame.put_i16(-1),
     }
-    if key.request_header_version(api_version) >= 2 {
+    if header >= 2 {
         frame.put_u8(0);
     }
     encode_message(api_key, api_version, request, &mut frame).map_err(failed)?;
@@ -161,25 +163,21 @@ pub(crate) fn encode_message(
 /// # Errors
 /// [`DecodeError`] when the bytes are not this response.
 pub fn decode_response(api_key: i16, api_version: i16, mut bytes: Bytes) -> Result<(i32, ResponseKind), DecodeError> {
-    let key = message_key(api_key)?;
+    let header = ResponseKind::header_version(api_key, api_version).ok_or(DecodeError::UnknownApi(api_key))?;
     let mut reader = shape::Reader::new(&bytes);
     let correlation_id = reader.int32("correlation_id")?;
-    if key.response_header_version(api_version) >= 1 {
+    if header >= 1 {
         reader.skip_tagged_fields()?;
     }
     let message = reader.remaining();
     let _ = bytes.split_to(bytes.len() - message);
-    let response = ResponseKind::decode(key, &mut bytes, api_version)
+    let response = ResponseKind::decode(api_key, &mut bytes, api_version)
         .map_err(|error| invalid(api_key, api_version, format!("{error:#}")))?;
     if bytes.is_empty() {
         Ok((correlation_id, response))
     } else {
         Err(invalid(api_key, api_version, format!("found {} extra bytes after the message", bytes.len())))
     }
-}
-
-fn message_key(api_key: i16) -> Result<ApiKey, DecodeError> {
-    ApiKey::try_from(api_key).map_err(|()| DecodeError::UnknownApi(api_key))
 }
 
 fn invalid(api_key: i16, api_version: i16, reason: String) -> DecodeError {

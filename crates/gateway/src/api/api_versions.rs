@@ -9,12 +9,13 @@
 
 use kafka_protocol::{
     messages::{
-        ApiKey, ApiVersionsRequest, ApiVersionsResponse, ResponseKind,
+        ApiKey, ApiVersionsRequest, ApiVersionsResponse,
         api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey},
     },
     protocol::StrBytes,
 };
 use wire::ErrorCode;
+use wire::messages::ResponseKind;
 
 use super::entry::Api;
 use crate::{context::RequestContext, error::ApiError};

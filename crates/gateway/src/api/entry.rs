@@ -1,8 +1,8 @@
 //! One line of the list of APIs, and what becomes of a request.
 
 use bytes::Bytes;
-use kafka_protocol::messages::ResponseKind;
 use wire::ErrorCode;
+use wire::messages::ResponseKind;
 
 /// One API of the list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -33,7 +33,7 @@ use bytes::Bytes;
 use futures::{FutureExt, future::BoxFuture};
 use kafka_protocol::{
     messages::{
-        ProduceRequest, ProduceResponse, ResponseKind, TopicName,
+        ProduceRequest, ProduceResponse, TopicName,
         produce_request::{PartitionProduceData, TopicProduceData},
         produce_response::{BatchIndexAndErrorMessage, PartitionProduceResponse, TopicProduceResponse},
     },
@@ -41,6 +41,7 @@ use kafka_protocol::{
 };
 use store::{Append, AppendError, AppendReply, Producer, StorageFormat, TopicConfig};
 use uuid::Uuid;
+use wire::messages::ResponseKind;
 use wire::{
     ErrorCode,
     batch::{BatchError, BatchHeader, BatchView, Compression, ProduceLimits, ProducedBatch, Record},

@@ -1,6 +1,6 @@
 //! What a request is about, for its trace.
 
-use kafka_protocol::messages::RequestKind;
+use wire::messages::RequestKind;
 
 #[derive(Debug, Default)]
 pub(crate) struct Subject<'r> {

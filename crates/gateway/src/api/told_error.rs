@@ -2,8 +2,8 @@
 
 use std::iter::{empty, once};
 
-use kafka_protocol::messages::ResponseKind;
 use wire::ErrorCode;
+use wire::messages::ResponseKind;
 
 use super::entry::Reply;
 

@@ -4,7 +4,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use kafka_protocol::messages::{ApiKey, ResponseKind};
+use kafka_protocol::messages::ApiKey;
+use wire::messages::ResponseKind;
 
 use super::rates::QuotaKind;
 use crate::api::{Api, Reply};

@@ -2,11 +2,12 @@
 //! own version while Postgres is away (B024, B038).
 
 use gateway::api::{APIS, Api};
-use kafka_protocol::messages::{ApiKey, ResponseKind};
+use kafka_protocol::messages::ApiKey;
 use local_postgres::StopMode;
 use testkit::{Client, TestDatabase, TestGateway};
 use uuid::Uuid;
 use wire::ErrorCode;
+use wire::messages::ResponseKind;
 
 use crate::{
     client_quotas,

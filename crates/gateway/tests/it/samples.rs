@@ -15,8 +15,8 @@ use kafka_protocol::{
         IncrementalAlterConfigsRequest, InitProducerIdRequest, JoinGroupResponse, LeaveGroupRequest,
         ListConfigResourcesRequest, ListGroupsRequest, ListOffsetsRequest, ListPartitionReassignmentsRequest,
         ListTransactionsRequest, MetadataRequest, OffsetDeleteRequest, OffsetForLeaderEpochRequest, ProduceRequest,
-        PushTelemetryRequest, RenewDelegationTokenRequest, RequestKind, ResponseKind, SaslAuthenticateRequest,
-        SaslHandshakeRequest, TopicName, TxnOffsetCommitRequest, UpdateFeaturesRequest, WriteTxnMarkersRequest,
+        PushTelemetryRequest, RenewDelegationTokenRequest, SaslAuthenticateRequest, SaslHandshakeRequest, TopicName,
+        TxnOffsetCommitRequest, UpdateFeaturesRequest, WriteTxnMarkersRequest,
         add_partitions_to_txn_request::AddPartitionsToTxnTopic,
         alter_client_quotas_request as quotas, alter_configs_request as configs,
         alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic},
@@ -42,6 +42,7 @@ use kafka_protocol::{
     protocol::StrBytes,
 };
 use uuid::Uuid;
+use wire::messages::{RequestKind, ResponseKind};
 use wire::{
     ErrorCode,
     batch::{BatchBuilder, TimestampType},

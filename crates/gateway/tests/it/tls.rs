@@ -10,7 +10,7 @@ use std::{
 
 use bytes::Buf;
 use gateway::config::{Authorizer, ClientAuth, SecurityProtocol};
-use kafka_protocol::messages::{ApiKey, MetadataRequest, MetadataResponse, ResponseKind};
+use kafka_protocol::messages::{ApiKey, MetadataRequest, MetadataResponse};
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateRevocationListParams, CertifiedIssuer, DistinguishedName, DnType,
     IsCa, KeyIdMethod, KeyPair, RevokedCertParams, SerialNumber, date_time_ymd,
@@ -27,6 +27,7 @@ use tokio::{
 };
 use tokio_rustls::{TlsConnector, client::TlsStream};
 use uuid::Uuid;
+use wire::messages::ResponseKind;
 
 use crate::{lifecycle::ask, samples::metadata};
 

@@ -1,8 +1,9 @@
 //! The table is checked against the message crate, at every version of every API: bytes made from the table
 //! must be read by it to the last byte and come out of it unchanged, and what it writes must be walked to its end.
 
+use crate::messages::RequestKind;
 use bytes::{BufMut, Bytes, BytesMut};
-use kafka_protocol::messages::{ApiKey, RequestKind};
+use kafka_protocol::messages::ApiKey;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 

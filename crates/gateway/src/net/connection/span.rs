@@ -3,9 +3,9 @@
 //! Attributes are named by OpenTelemetry's conventions for messaging where they have one.
 
 use futures::{FutureExt, future::BoxFuture};
-use kafka_protocol::messages::RequestKind;
 use tracing::{Instrument, Span, field, trace_span};
 use wire::ErrorCode;
+use wire::messages::RequestKind;
 
 use crate::{
     api::{Api, Reply, Subject},

@@ -5,8 +5,7 @@ use std::{sync::Arc, time::Duration};
 use bytes::{Buf, Bytes};
 use kafka_protocol::{
     messages::{
-        ApiKey, ApiVersionsRequest, FindCoordinatorRequest, MetadataRequest, ProduceRequest, RequestKind, ResponseKind,
-        TopicName,
+        ApiKey, ApiVersionsRequest, FindCoordinatorRequest, MetadataRequest, ProduceRequest, TopicName,
         metadata_request::MetadataRequestTopic,
         produce_request::{PartitionProduceData, TopicProduceData},
     },
@@ -18,6 +17,7 @@ use tokio::{
     task::JoinHandle,
     time::timeout,
 };
+use wire::messages::{RequestKind, ResponseKind};
 
 use super::serve;
 use crate::{

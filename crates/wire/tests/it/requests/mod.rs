@@ -6,7 +6,7 @@ mod log;
 mod partitions;
 pub(crate) mod values;
 
-use kafka_protocol::messages::RequestKind;
+use wire::messages::RequestKind;
 
 /// (key, version, request) of everything.
 pub(crate) fn every_request() -> Vec<(i16, i16, RequestKind)> {

@@ -5,8 +5,8 @@ mod groups;
 mod log;
 mod partitions;
 
-use kafka_protocol::messages::ResponseKind;
 use wire::ErrorCode;
+use wire::messages::ResponseKind;
 
 /// (key, version, response); the `i16` that the builders take is the error code to put in.
 pub(crate) fn every_response() -> Vec<(i16, i16, ResponseKind)> {
