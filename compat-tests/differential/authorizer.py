@@ -2,7 +2,8 @@
 """Who may do what: ACLs on Apache Kafka and on the gateway, and what each then lets users do; run.sh starts both.
 
 First random sets of ACLs: for each user, from each address, both tell the same operations of every topic and group. Then
-one ACL at a time, and with it a request of each API: the same errors. Last, the cases of authorizer_consumer.py.
+one ACL at a time, and with it a request of each API: the same errors. Last, the cases of authorizer_consumer.py
+and authorizer_share.py.
 Ends with `N passed, N failed`.
 """
 
@@ -15,6 +16,7 @@ import sys
 import time
 
 import authorizer_consumer
+import authorizer_share
 import batch
 from compare import Comparison, address
 from peer import Closed, Connection, fetch, list_offsets, normal, produce
@@ -234,7 +236,7 @@ def main():
     with contextlib.ExitStack() as stack:
         arguments = ["--listener-security-protocol-map", "PLAINTEXT:SASL_PLAINTEXT", "--sasl-enabled-mechanisms", "PLAIN",
                      "--authorizer", "standard", "--super-users", "User:admin", "--group-consumer-assignment-interval-ms", "0",
-                     "--group-consumer-waiting-heartbeat-interval-ms", "0"]
+                     "--group-consumer-waiting-heartbeat-interval-ms", "0", "--group-share-min-heartbeat-interval-ms", "100"]
         gateway, data = stack.enter_context(dev_gateway(options.gateway, options.log, arguments))
         for user in ("admin", *USERS):
             set_password(options.gateway, data, user, user)
@@ -251,6 +253,9 @@ def main():
         for number, (name, case) in enumerate(authorizer_consumer.CASES.items()):
             peers = [authorizer_consumer.UserPeer(server, f"consumer{number}") for server in servers]
             consumer.case(f"consumer groups: {name}", case, peers, concurrently=True)
+        for number, (name, case) in enumerate(authorizer_share.CASES.items()):
+            peers = [authorizer_consumer.UserPeer(server, f"share{number}") for server in servers]
+            consumer.case(f"share groups: {name}", case, peers, concurrently=True)
         passed, failed = passed + consumer.passed, failed + consumer.failed
     print(f"{passed} passed, {failed} failed")
     return failed != 0

@@ -70,6 +70,13 @@ APIS = {
     72: "PushTelemetry",
     74: "ListConfigResources",
     75: "DescribeTopicPartitions",
+    76: "ShareGroupHeartbeat",
+    77: "ShareGroupDescribe",
+    78: "ShareFetch",
+    79: "ShareAcknowledge",
+    90: "DescribeShareGroupOffsets",
+    91: "AlterShareGroupOffsets",
+    92: "DeleteShareGroupOffsets",
 }
 KEYS = {name: key for key, name in APIS.items()}
 

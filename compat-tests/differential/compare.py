@@ -20,7 +20,8 @@ MODULES = (
     "cases_admin", "cases_configs", "cases_partitions", "cases_produce", "cases_fetch", "cases_groups", "cases_transactions",
     "cases_consumer_heartbeat", "cases_consumer_assignment", "cases_consumer_static", "cases_consumer_regex",
     "cases_consumer_timeouts", "cases_consumer_configs", "cases_consumer_admin", "cases_consumer_offsets",
-    "cases_consumer_migration", "cases_consumer_random", "cases_wire",
+    "cases_consumer_migration", "cases_consumer_random", "cases_share_heartbeat", "cases_share_admin", "cases_share_configs",
+    "cases_share_sessions", "cases_share_fetch", "cases_share_acknowledge", "cases_share_offsets", "cases_share_dead_letters", "cases_wire",
 )
 NO_ANSWER = "no such answer"
 
@@ -143,8 +144,8 @@ def compare(kafka, gateway, wanted):
             prefix = f"d{batch.START % 100_000_000}-{name.replace('_', '-')}"
             now = int(time.time() * 1000)
             peers = [Peer(where, prefix, now) for where in (kafka, gateway)]
-            # Consumer group cases spend most of their time waiting for the server.
-            comparison.case(name, case, peers, concurrently=name.startswith("consumer_"))
+            # Group cases spend most of their time waiting for the server.
+            comparison.case(name, case, peers, concurrently=name.startswith(("consumer_", "share_")))
     if not wanted:
         for rule in sorted(comparison.unused):
             print(f"FAIL  deliberate.py: nothing differs any more at {rule}")

@@ -7,7 +7,10 @@ import subprocess
 import zipfile
 from pathlib import Path
 
-APIS = ("ConsumerGroupHeartbeat", "ConsumerGroupDescribe")
+APIS = (
+    "ConsumerGroupHeartbeat", "ConsumerGroupDescribe", "ShareGroupHeartbeat", "ShareGroupDescribe", "ShareFetch", "ShareAcknowledge",
+    "DescribeShareGroupOffsets", "AlterShareGroupOffsets", "DeleteShareGroupOffsets",
+)
 SERVER = Path(__file__).resolve().parents[1] / "apache-kafka" / "server.sh"
 
 

@@ -67,6 +67,13 @@ VERSIONS = {
     "DescribeTopicPartitions": (0, 0),
     "ConsumerGroupHeartbeat": (0, 1),
     "ConsumerGroupDescribe": (0, 1),
+    "ShareGroupHeartbeat": (1, 1),
+    "ShareGroupDescribe": (1, 1),
+    "ShareFetch": (1, 2),
+    "ShareAcknowledge": (1, 2),
+    "DescribeShareGroupOffsets": (0, 1),
+    "AlterShareGroupOffsets": (0, 0),
+    "DeleteShareGroupOffsets": (0, 0),
 }
 PATIENCE = 20
 
@@ -327,7 +334,7 @@ def list_offsets(name, timestamp, partition=0, epoch=-1, isolation=0):
 
 
 # What two right servers need not agree in.
-DROPPED = {"ThrottleTimeMs", "Host", "Port", "ErrorMessage", "BatchIndexErrorMessage"}
+DROPPED = {"ThrottleTimeMs", "Host", "Port", "ErrorMessage", "BatchIndexErrorMessage", "AcknowledgeErrorMessage"}
 
 SORTED_BY = ("Index", "PartitionIndex", "PartitionId", "Partition", "Name", "Topic")
 
