@@ -608,11 +608,13 @@ BEGIN
         )
         INSERT INTO __SCHEMA__.__PREFIX___message (topic_id, partition_id, routing_key, enqueue_seq, priority,
             payload, content_type_id, payload_compression, headers, kafka_key, kafka_flags, kafka_timestamp,
-            kafka_max_timestamp, kafka_producer_id, kafka_producer_epoch, kafka_base_sequence, kafka_batch_records)
+            kafka_max_timestamp, kafka_producer_id, kafka_producer_epoch, kafka_base_sequence, kafka_batch_records,
+            kafka_deliver_at)
         SELECT m.topic_id, m.partition_id, m.routing_key, m.enqueue_seq, m.priority, m.payload, m.content_type_id,
                m.payload_compression, m.headers, m.kafka_key, m.kafka_flags,
                coalesce(m.kafka_timestamp, floor(extract(epoch FROM m.enqueued_at) * 1000)::bigint),
-               m.kafka_max_timestamp, m.kafka_producer_id, m.kafka_producer_epoch, m.kafka_base_sequence, m.kafka_batch_records
+               m.kafka_max_timestamp, m.kafka_producer_id, m.kafka_producer_epoch, m.kafka_base_sequence, m.kafka_batch_records,
+               m.kafka_deliver_at
           FROM idle m
          WHERE NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___message later
                             WHERE later.topic_id = m.topic_id AND later.partition_id = m.partition_id

@@ -64,6 +64,9 @@ DECLARE
     band    jsonb;
     covered int[];
 BEGIN
+    IF bands ~ E'[^\\x01-\\x7f]|\\\\u' THEN
+        RETURN false;
+    END IF;
     FOR band IN SELECT jsonb_array_elements(bands::jsonb) LOOP
         IF ((band->'range')::text ~ '^[[][0-9], [0-9][]]$' AND (band->'weight')::text ~ '^[0-9]+$') IS NOT TRUE THEN
             RETURN false;

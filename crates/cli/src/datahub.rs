@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use gateway::config::PriorityBands;
+
 use crate::jdbc_url::postgres_url;
 
 const URL: &str = "DATAHUB_PGQUEUE_DATASOURCE_URL";
 const USERNAME: &str = "DATAHUB_PGQUEUE_DATASOURCE_USERNAME";
 const PASSWORD: &str = "DATAHUB_PGQUEUE_DATASOURCE_PASSWORD";
 const COMPRESSION: &str = "DATAHUB_PGQUEUE_PAYLOAD_COMPRESSION";
+const PRIORITY_BANDS: &str = "DATAHUB_PGQUEUE_PRIORITY_BANDS";
 
 /// Variables whose values a flag takes unchanged, with the id of the flag.
 const UNCHANGED: &[(&str, &str)] = &[
@@ -40,6 +43,10 @@ pub(crate) fn defaults(environment: &BTreeMap<String, String>) -> Result<BTreeMa
             return Err(format!("{COMPRESSION}: unsupported codec {codec:?}; use NONE or SNAPPY"));
         }
         defaults.insert("payload_compression", codec);
+    }
+    if let Some(bands) = set(PRIORITY_BANDS) {
+        bands.parse::<PriorityBands>().map_err(|reason| format!("{PRIORITY_BANDS}: {reason}"))?;
+        defaults.insert("priority_bands", bands.to_owned());
     }
     Ok(defaults)
 }

@@ -33,7 +33,7 @@ Environment:
 
   If neither the flag nor its variable is set, DataHub's variables apply: DATAHUB_PGQUEUE_SCHEMA,
   _TABLE_PREFIX, _DATASOURCE_URL, _DATASOURCE_USERNAME, _DATASOURCE_PASSWORD, _MIN_CONNECTIONS,
-  _MAX_CONNECTIONS, _TOPIC_DEFAULT_PARTITION_COUNT and _PAYLOAD_COMPRESSION.
+  _MAX_CONNECTIONS, _TOPIC_DEFAULT_PARTITION_COUNT, _PAYLOAD_COMPRESSION and _PRIORITY_BANDS.
 
   Set OTEL_EXPORTER_OTLP_ENDPOINT to export OpenTelemetry traces (http/protobuf) from `serve`,
   `standalone`, `dev` and `maintain`.";
@@ -351,6 +351,14 @@ pub(crate) mod tests {
             let refused = refused(&["serve", "--sasl-oauthbearer-jwks-endpoint-url", url], &[]);
             assert!(refused.contains(word), "{refused}");
         }
+    }
+
+    #[test]
+    fn the_priority_bands_of_datahub_are_validated() {
+        let (variable, bands) = ("DATAHUB_PGQUEUE_PRIORITY_BANDS", r#"[{"range":[0,9],"weight":1}]"#);
+        assert_eq!(serve(&[], &[(variable, bands)]).server.topics.priority_bands.to_string(), bands);
+        let error = parse(&["serve"], &[(variable, &bands.replace('9', "8"))]).unwrap_err();
+        assert!(error.contains(variable) && error.contains("priority 9 is in no band"), "{error}");
     }
 
     #[test]

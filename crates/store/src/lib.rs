@@ -50,7 +50,7 @@ pub use log::{
 pub use offset::{Offset, Seq};
 pub use partition::PartitionKey;
 pub use queue::Queues;
-pub use record::{PayloadCompression, STORAGE_FORMAT, StorageFormat};
+pub use record::{PayloadCompression, STORAGE_FORMAT, Schedule, Scheduling, StorageFormat};
 pub use recovery::Recovery;
 pub use retention::{Abandoned, ExpiredRecords, Removed, Retention};
 pub use schema::{

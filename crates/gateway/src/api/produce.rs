@@ -39,7 +39,7 @@ use kafka_protocol::{
     },
     protocol::StrBytes,
 };
-use store::{Append, AppendError, AppendReply, Producer, StorageFormat, TopicConfig};
+use store::{Append, AppendError, AppendReply, Producer, Schedule, StorageFormat, TopicConfig};
 use uuid::Uuid;
 use wire::messages::ResponseKind;
 use wire::{
@@ -211,13 +211,15 @@ async fn accept_partition(
     };
     let sent = data.records.unwrap_or_default();
     let check = move |batch: &ProducedBatch| check_for_topic(batch, version, &config, now_ms());
-    let Prepared { batch, format, memory } = prepare(&shared.budgets.batches, sent, limits, config, check).await?;
-    let waits = format != config.storage_format;
+    let Prepared { batch, format, scheduling, memory } =
+        prepare(&shared.budgets.batches, sent, limits, config, check).await?;
+    let waits = format == StorageFormat::Batches && config.storage_format == StorageFormat::Rows;
     Ok(shared.store.log.append(Append {
         partition,
         batch,
         format,
         log_append_time: config.log_append_time,
+        scheduling,
         transactional_id: transactional_id.cloned(),
         begins_at_zero: version >= ADDS_PARTITIONS,
         // As a whole batch it has no keys by which a policy could go; its records are looked at when they are committed.
@@ -240,7 +242,11 @@ fn check_for_topic(batch: &ProducedBatch, version: i16, config: &TopicConfig, no
     if config.compacted && summary.has_null_key {
         refuse_records(batch, ErrorCode::InvalidRecord, NO_KEY, |record| record.key.is_none())?;
     }
-    if config.storage_format == StorageFormat::Rows && batch.sizes.headers > MAX_HEADERS {
+    if config.scheduling_headers && batch.sizes.headers > 0 {
+        reject_records(batch, ErrorCode::InvalidRecord, |record| Schedule::of(record).err())?;
+    }
+    let may_become_rows = config.storage_format == StorageFormat::Rows || config.scheduling_headers;
+    if may_become_rows && batch.sizes.headers > MAX_HEADERS {
         refuse_records(batch, ErrorCode::InvalidRecord, TOO_MANY_HEADERS, |record| record.headers.len() > MAX_HEADERS)?;
     }
     let allowed = config.timestamp_range(now_ms);
@@ -271,7 +277,16 @@ fn refuse_records(
     reason: &'static str,
     is_bad: impl Fn(&Record<'_>) -> bool,
 ) -> Result<(), Failure> {
-    let bad = batch.records().filter(is_bad).map(|record| (record.offset_delta, reason));
+    reject_records(batch, code, |record| is_bad(record).then_some(reason))
+}
+
+/// The same with a reason per record.
+fn reject_records(
+    batch: &ProducedBatch,
+    code: ErrorCode,
+    reason: impl Fn(&Record<'_>) -> Option<&'static str>,
+) -> Result<(), Failure> {
+    let bad = batch.records().filter_map(|record| Some((record.offset_delta, reason(&record)?)));
     let records: Vec<_> = bad.take(MAX_RECORD_ERRORS).collect();
     if records.is_empty() {
         return Ok(());

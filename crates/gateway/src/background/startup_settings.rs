@@ -6,12 +6,12 @@ use std::{
     num::NonZeroU32,
 };
 
-use store::{ConfigResource, ScramChange, Store, StoreError};
+use store::{ConfigResource, STORAGE_FORMAT, ScramChange, StorageFormat, Store, StoreError};
 use tracing::{info, warn};
 
 use crate::{
     authentication::{DEFAULT_ITERATIONS, ScramMechanism},
-    config::{ScramUser, ServerConfig},
+    config::{Config, PriorityBands, ScramUser, ServerConfig, TopicsConfig},
 };
 
 pub(super) async fn store(config: &ServerConfig, store: &Store) -> Result<(), StoreError> {
@@ -30,6 +30,10 @@ pub(super) async fn store(config: &ServerConfig, store: &Store) -> Result<(), St
     if let Some(previous) = replace_configs(ConfigResource::GroupStatic, &defaults, store).await? {
         info!(?previous, ?defaults, "stored the queue defaults; they apply to all gateways and SQL workers");
     }
+    let options = topic_options(config, store);
+    if let Some(previous) = replace_configs(ConfigResource::TopicStatic, &options, store).await? {
+        info!(?previous, ?options, "stored the topic options that SQL functions apply");
+    }
     let iterations = NonZeroU32::new(DEFAULT_ITERATIONS).unwrap_or(NonZeroU32::MIN);
     let change = |user: &ScramUser| {
         let mechanism = ScramMechanism::named(user.mechanism.name());
@@ -43,6 +47,21 @@ pub(super) async fn store(config: &ServerConfig, store: &Store) -> Result<(), St
         info!(target: "audit", ?users, "stored the SCRAM credentials of the startup configuration");
     }
     Ok(())
+}
+
+/// The options that differ from their defaults, which the SQL functions know.
+fn topic_options(config: &ServerConfig, store: &Store) -> BTreeMap<String, String> {
+    let entries = |topics: &TopicsConfig, format: StorageFormat| {
+        [
+            ("num.partitions".to_owned(), topics.num_partitions.to_string()),
+            (PriorityBands::CONFIG.to_owned(), topics.priority_bands.to_string()),
+            (STORAGE_FORMAT.to_owned(), format.name().to_owned()),
+        ]
+    };
+    let defaults = Config::defaults();
+    let defaults = entries(&defaults.server.topics, defaults.store.append.default_storage_format);
+    let options = entries(&config.topics, store.config().append.default_storage_format);
+    options.into_iter().filter(|option| !defaults.contains(option)).collect()
 }
 
 /// Returns the previous configurations if they were different.

@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use clap::Args;
 use store::MAX_PARTITIONS;
 
-use super::DeclaredTopicsConfig;
+use super::{DeclaredTopicsConfig, PriorityBands};
 
 /// Making and removing topics, and what holds where a topic says nothing.
 #[derive(Debug, Clone, Args)]
@@ -27,6 +27,14 @@ pub struct TopicsConfig {
     /// The topic configuration `max.message.bytes` overrides it.
     #[arg(long, default_value_t = 1_048_588, value_name = "BYTES", value_parser = clap::value_parser!(i32).range(0..))]
     pub message_max_bytes: i32,
+
+    /// Default priority ranges and weights by which queue readers divide their records, as JSON
+    ///
+    /// The ranges must cover the priorities 0 to 9 without overlap, and the weights must be positive integers. The topic
+    /// configuration `pgqueue.priority.bands` overrides it. The value of the gateway that started last applies to all
+    /// gateways and SQL workers.
+    #[arg(long, default_value = PriorityBands::DEFAULT, value_name = "JSON")]
+    pub priority_bands: PriorityBands,
 
     /// Defaults of topic configurations from a Kafka configuration, by topic-level name. They replace the stored ones
     /// at startup; `None` keeps those.

@@ -1,6 +1,7 @@
 //! What a configuration is, on whatever it is set: type, default, valid values, and what it does here.
 
 use super::client_pattern::{ClientPattern, PROPERTIES};
+use crate::config::PriorityBands;
 use crate::config::ShareOffsetReset;
 
 /// Type of a configuration, as numbered in DescribeConfigs answers
@@ -44,6 +45,7 @@ pub(super) enum Rule {
     OffsetReset,
     /// What a client must be to be asked for its metrics (Kafka: `ClientMetricsConfigs.parseMatchingPatterns`).
     ClientMatch,
+    PriorityBands,
 }
 
 /// The definition of one configuration.
@@ -63,7 +65,7 @@ pub(super) const INT_MAX: i64 = i32::MAX as i64;
 
 /// `"name", type, "default", broker name, rule, effect;` for each, by name.
 macro_rules! configs {
-    ($($name:literal, $kind:ident, $default:literal, $broker:expr, $rule:expr, $effect:expr;)*) => {
+    ($($name:literal, $kind:ident, $default:expr, $broker:expr, $rule:expr, $effect:expr;)*) => {
         &[$($crate::config_resource::definition::ConfigDef {
             name: $name,
             kind: $crate::config_resource::definition::ConfigType::$kind,
@@ -113,6 +115,10 @@ impl ConfigDef {
         {
             return Err(format!("{name}={value:?} is not supported ({why}); use {}", words.join(" or ")));
         }
+        if let Rule::PriorityBands = self.rule {
+            let invalid = |reason| format!("invalid value {value:?} for configuration {name}: {reason}");
+            return value.parse::<PriorityBands>().map(drop).map_err(invalid);
+        }
         match self.rule.allows(value) {
             true => Ok(()),
             false => {
@@ -134,6 +140,7 @@ impl Rule {
             Self::ListOf(words) => list(value).all(|item| words.contains(&item)),
             Self::ThrottledReplicas => value == "*" || list(value).all(is_partition_and_broker),
             Self::OffsetReset => ShareOffsetReset::parse(value).is_some(),
+            Self::PriorityBands => value.parse::<PriorityBands>().is_ok(),
             Self::ClientMatch => list(value).all(|item| ClientPattern::parse(item).is_some()),
         }
     }
@@ -152,6 +159,7 @@ impl Rule {
             Self::ListOf(words) => format!("a comma-separated list of {}", words.join(", ")),
             Self::ThrottledReplicas => "* or a comma-separated list of partition:broker pairs".to_owned(),
             Self::OffsetReset => "earliest, latest or by_duration:PnDTnHnMn.nS".to_owned(),
+            Self::PriorityBands => "a JSON array of priority bands".to_owned(),
             Self::ClientMatch => {
                 format!("a comma-separated list of NAME=REGEX, where NAME is one of {}", PROPERTIES.join(", "))
             }

@@ -11,7 +11,7 @@ use super::{
     group, topic,
 };
 use crate::{
-    config::{Config, ServerConfig},
+    config::{Config, PriorityBands, ServerConfig},
     context::Shared,
 };
 
@@ -79,7 +79,7 @@ pub(crate) struct BrokerConfigs<'s> {
     own: Configs,
     /// Set on no broker in particular.
     cluster: Configs,
-    /// From the Kafka configuration of the gateway that started last.
+    /// From the Kafka configuration and `--priority-bands` of the gateway that started last.
     startup: Configs,
     server: &'s ServerConfig,
     defaults: ServerConfig,
@@ -89,9 +89,15 @@ impl<'s> BrokerConfigs<'s> {
     /// # Errors
     /// As every statement.
     pub(crate) async fn read(shared: &'s Shared) -> Result<Self, StoreError> {
-        let resources = [ConfigResource::Broker, ConfigResource::BrokerDefault, ConfigResource::BrokerStatic];
+        let resources = [
+            ConfigResource::Broker,
+            ConfigResource::BrokerDefault,
+            ConfigResource::BrokerStatic,
+            ConfigResource::TopicStatic,
+        ];
         let found = shared.store.catalog.configs(&resources).await?;
-        let [own, cluster, startup] = <[Configs; 3]>::try_from(found).unwrap_or_default();
+        let [own, cluster, mut startup, mut options] = <[Configs; 4]>::try_from(found).unwrap_or_default();
+        startup.extend(options.remove_entry(PriorityBands::CONFIG));
         Ok(Self { own, cluster, startup, server: &shared.config, defaults: Config::defaults().server })
     }
 
@@ -121,7 +127,8 @@ pub(crate) fn topic_entries(set: &Configs, brokers: &BrokerConfigs<'_>) -> Vec<E
     let entry = |def: &'static ConfigDef| {
         let own =
             set.get(def.name).map(|value| Synonym { name: def.name, value: def.told(value), source: Source::Topic });
-        let inherited = def.broker_name.map(|name| brokers.synonyms(name, def));
+        let inherited_as = def.broker_name.or(brokers.startup.contains_key(def.name).then_some(def.name));
+        let inherited = inherited_as.map(|name| brokers.synonyms(name, def));
         Entry::new(def.name, def, own.into_iter().chain(inherited.into_iter().flatten()).collect())
     };
     topic::ALL.iter().map(entry).collect()

@@ -14,17 +14,16 @@ use super::definition::{
     self, ConfigDef,
     Effect::{self, Enforced},
     INT_MAX,
-    Rule::{Boolean, Fraction, Integer, ListOf, OneOf, Only, ThrottledReplicas},
+    Rule::{self, Boolean, Fraction, Integer, ListOf, OneOf, Only, ThrottledReplicas},
     configs, list,
 };
-use crate::config::ServerConfig;
+use crate::config::{PriorityBands, ServerConfig};
 
 const NO_FILES: Effect = Effect::Stored("records are stored in PostgreSQL tables, not in segment files");
 const NO_REPLICAS: Effect = Effect::Stored("PostgreSQL provides durability and replication");
 const NO_REMOTE: Effect = Effect::Stored("tiered storage is not supported");
 const EACH_ROUND: Effect =
     Effect::Stored("compaction is incremental, and every maintenance run compacts all eligible records");
-const NO_SHARE_GROUPS: Effect = Effect::Stored("share groups are not supported");
 const CODECS_OWN: Effect = Effect::Stored("the gateway uses each codec's default compression level");
 /// What Apache Kafka 3.9 and older ask for, the overhead of a record of message format 0
 /// (`LegacyRecord.RECORD_OVERHEAD_V0`). Kafka 4 asks for a megabyte (KIP-1030), so that there are not too many
@@ -32,7 +31,7 @@ const CODECS_OWN: Effect = Effect::Stored("the gateway uses each codec's default
 /// test 0129 sets 20,000).
 const LEAST_SEGMENT: i64 = 14;
 
-/// All of them, by name.
+/// All of them, by name. `migrations/R__topic_configs.sql` repeats the names and rules for `create_topic`.
 pub(crate) const ALL: &[ConfigDef] = configs! {
     "cleanup.policy", List, "delete", Some("log.cleanup.policy"), ListOf(&["compact", "delete"]),
         Enforced("With delete, old records are removed according to retention.ms and retention.bytes. With compact, \
@@ -48,7 +47,8 @@ pub(crate) const ALL: &[ConfigDef] = configs! {
     "delete.retention.ms", Long, "86400000", Some("log.cleaner.delete.retention.ms"), Integer(0, i64::MAX),
         Enforced("How long a tombstone is retained after compaction removes its key's earlier records, in \
             milliseconds.");
-    "errors.deadletterqueue.group.enable", Boolean, "false", None, Boolean, NO_SHARE_GROUPS;
+    "errors.deadletterqueue.group.enable", Boolean, "false", None, Boolean,
+        Enforced("Whether share groups and SQL workers may use this topic as their dead-letter topic.");
     "file.delete.delay.ms", Long, "60000", Some("log.segment.delete.delay.ms"), Integer(0, i64::MAX), NO_FILES;
     "flush.messages", Long, "9223372036854775807", Some("log.flush.interval.messages"), Integer(1, i64::MAX), NO_FILES;
     "flush.ms", Long, "9223372036854775807", None, Integer(0, i64::MAX), NO_FILES;
@@ -83,6 +83,12 @@ pub(crate) const ALL: &[ConfigDef] = configs! {
             first. 0 means no limit.");
     "pgqueue.partitioner", String, "crc32", None, OneOf(&["crc32", "murmur2"]),
         Enforced("Hash that maps a key to a partition in the SQL send functions. crc32 matches librdkafka and pgQueue clients; murmur2 matches the Java client.");
+    "pgqueue.priority.bands", String, PriorityBands::DEFAULT, None, Rule::PriorityBands,
+        Enforced("Priority ranges and their weights, by which share consumers and SQL workers divide the records of a \
+            request. The ranges must cover 0 to 9 without overlap. --priority-bands sets the default.");
+    "pgqueue.scheduling.headers", Boolean, "false", None, Boolean,
+        Enforced("Whether the record headers pgqueue.priority and pgqueue.delay.ms set the priority and delay of records \
+            from Kafka producers. A batch with an invalid value is rejected with INVALID_RECORD.");
     "pgqueue.storage.format", String, "rows", None, OneOf(&["batches", "rows"]),
         Enforced("Storage format of new records. With rows, each record is a table row that SQL, pgQueue workers and \
             Kafka clients can read. With batches, each record batch is stored as it was sent, which is faster, \

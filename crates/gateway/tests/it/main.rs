@@ -44,6 +44,8 @@ mod retention;
 mod roles;
 mod samples;
 mod sasl;
+mod scheduling_headers;
+mod sql_create_topic;
 mod strangers;
 mod stuck_ahead;
 mod tls;

@@ -2,7 +2,7 @@ use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use wire::batch::Compression;
 
-use crate::record::{STORAGE_FORMAT, StorageFormat};
+use crate::record::{SCHEDULING_HEADERS, STORAGE_FORMAT, StorageFormat};
 
 /// The configurations of a topic that writing and reading go by: its own over the dynamic defaults of the brokers over
 /// Kafka's (`LogConfig.java`). Parsed when the topic is read from its row, not for each batch.
@@ -21,6 +21,8 @@ pub struct TopicConfig {
     pub compression: Option<Compression>,
     /// What is appended now is stored so. Compaction needs rows.
     pub storage_format: StorageFormat,
+    /// `pgqueue.scheduling.headers`: record headers set priorities and delays. It has no broker-level default.
+    pub scheduling_headers: bool,
     timestamp_before_max_ms: i64,
     timestamp_after_max_ms: i64,
 }
@@ -48,6 +50,7 @@ impl TopicConfig {
                 Some(name) if name == StorageFormat::Batches.name() && !compacted => StorageFormat::Batches,
                 _ => StorageFormat::Rows,
             },
+            scheduling_headers: own.get(SCHEDULING_HEADERS).is_some_and(|value| value.eq_ignore_ascii_case("true")),
             timestamp_before_max_ms: number("message.timestamp.before.max.ms").unwrap_or(i64::MAX),
             timestamp_after_max_ms: number("message.timestamp.after.max.ms").unwrap_or(3_600_000),
         }

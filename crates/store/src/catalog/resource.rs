@@ -25,6 +25,8 @@ pub enum ConfigResource<'a> {
     BrokerDefault,
     /// Defaults of topic configurations from the gateways' startup settings, which the two above override.
     BrokerStatic,
+    /// Gateway options that SQL functions apply to topics: the default priority bands, and the defaults of `create_topic`.
+    TopicStatic,
     /// Defaults of the group configurations that SQL functions read, from the gateways' startup settings.
     GroupStatic,
     /// By its id.
@@ -48,6 +50,7 @@ impl ConfigResource<'_> {
             Self::BrokerDefault => ("broker-default", Cow::Borrowed("")),
             Self::BrokerStatic => ("broker-static", Cow::Borrowed("")),
             Self::GroupStatic => ("group-static", Cow::Borrowed("")),
+            Self::TopicStatic => ("topic-static", Cow::Borrowed("")),
             Self::Group(id) => (GROUP, encoding.stored(id)),
             Self::ClientMetrics(name) => (CLIENT_METRICS, encoding.stored(name)),
         }

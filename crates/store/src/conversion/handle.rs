@@ -38,7 +38,8 @@ impl Conversion {
 
     /// Makes rows of all record batches of a topic, or the other way round, in many short transactions; returns how many
     /// records were written again. Offsets, timestamps and what is known of producers stay. New records should come in this
-    /// format already. `codec`: of batches that are made; `None`: they are not compressed.
+    /// format already. Every record keeps its priority and delay, so a record that has either remains a row.
+    /// `codec`: of batches that are made; `None`: they are not compressed.
     ///
     /// # Errors
     /// As [`Conversion::check`] and every statement. What was done before stays done, and the next call goes on from there.
@@ -159,7 +160,14 @@ impl Conversion {
         let before = self.statements.max_timestamp_before().bind(topic_id).bind(partition_id).bind(old.first_seq.get());
         let before = before.fetch_optional(&mut *connection).await?;
         let mut max_timestamp = before.map_or(Ok(-1), |row| row.try_get("max_timestamp"))?;
-        let at = Placement { partition, first_seq: old.first_seq, format, log_append_time: old.log_append_time };
+        let at = Placement {
+            partition,
+            first_seq: old.first_seq,
+            format,
+            log_append_time: old.log_append_time,
+            is_scheduled: false,
+            delays_from: None,
+        };
         let mut new = RowArrays::default();
         rows.each_row(&old.batch, at, &mut max_timestamp, |row| new.push(row));
         let replace = self.statements.replace_rows().bind(topic_id).bind(partition_id).bind(&old.seqs);

@@ -9,10 +9,18 @@ use crate::{
 const IS_SETTLED: &str = "coalesce(m.kafka_flags, 0) & 32 = 0 \
     AND m.enqueue_seq < coalesce({kafka_first_open}($1, $2), 9223372036854775807)";
 
+/// Fragment: a batch row cannot hold the priority or delay of the record row `m`. If `m` ends an idempotent producer's batch,
+/// this applies to all rows of that batch, because duplicate detection needs its record count (storage.md D6).
+const IS_SCHEDULED: &str = "(m.priority <> 5 OR m.kafka_deliver_at IS NOT NULL \
+    OR m.kafka_producer_id IS NOT NULL AND EXISTS (SELECT FROM {message} s WHERE s.topic_id = $1 AND s.partition_id = $2 \
+      AND s.enqueue_seq > m.enqueue_seq - m.kafka_batch_records AND s.enqueue_seq < m.enqueue_seq \
+      AND (s.priority NOT IN (-1, 5) OR s.kafka_deliver_at IS NOT NULL)))";
+
 statements! {
     /// Of stored records that are to be written in another way.
     pub(super) struct ConversionStatements where enqueued_ms = ENQUEUED_MS, has_records = HAS_RECORDS,
-        record_columns = RECORD_COLUMNS, row_columns = ROW_COLUMNS, is_settled = IS_SETTLED, row_arrays = ROW_ARRAYS.as_str();
+        record_columns = RECORD_COLUMNS, row_columns = ROW_COLUMNS, is_settled = IS_SETTLED, is_scheduled = IS_SCHEDULED,
+        row_arrays = ROW_ARRAYS.as_str();
 
     /// ($1 topic) → partition_count, config as text.
     topic: "SELECT partition_count, kafka_config::text AS config FROM {topic} WHERE id = $1 AND kafka_deleted_at IS NULL";
@@ -37,6 +45,7 @@ statements! {
             sum(m.payload_bytes) OVER (ORDER BY m.enqueue_seq) - m.payload_bytes AS bytes_before \
           FROM (SELECT m.* FROM {message} m \
             WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq >= $3 AND (m.priority < 0) = $4 AND {has_records} AND {is_settled} \
+              AND ($4 OR NOT {is_scheduled}) \
             ORDER BY m.enqueue_seq LIMIT 10000) m) old \
         WHERE bytes_before < 4194304 ORDER BY seq";
 

@@ -2,6 +2,7 @@
 
 use bytes::{BufMut, BytesMut};
 
+use super::timestamp::Timestamp;
 use crate::offset::Seq;
 
 /// The version that Postgres expects before the text of a jsonb.
@@ -69,6 +70,18 @@ impl Column for Seq {
 
     fn owned(&self) -> i64 {
         self.get()
+    }
+}
+
+impl Column for Timestamp {
+    type Owned = Timestamp;
+
+    fn put(&self, out: &mut BytesMut) {
+        self.0.put(out);
+    }
+
+    fn owned(&self) -> Timestamp {
+        *self
     }
 }
 

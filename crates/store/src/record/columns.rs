@@ -6,7 +6,10 @@ use std::sync::LazyLock;
 use bytes::{BufMut, BytesMut};
 use sqlx::{Column as _, Row as _, postgres::PgRow};
 
-use super::column::{Column, Json};
+use super::{
+    column::{Column, Json},
+    timestamp::Timestamp,
+};
 use crate::{database::Statement, error::StoreError, offset::Seq, partition::PartitionKey};
 
 macro_rules! row_columns {
@@ -65,6 +68,7 @@ row_columns! {
     /// Of a segment that of its last record.
     seq: Seq, i64, "enqueue_seq", "bigint[]";
     priority: i16, i16, "priority", "smallint[]";
+    deliver_at: Option<Timestamp>, Option<Timestamp>, "kafka_deliver_at", "timestamptz[]";
     routing_key: &'a str, String, "routing_key", "text[]";
     payload: &'a [u8], Vec<u8>, "payload", "bytea[]";
     payload_compression: i16, i16, "payload_compression", "smallint[]";
@@ -174,6 +178,8 @@ pub(super) mod flags {
     pub(crate) const SEGMENT: i16 = 16;
     /// Such a batch, of a transaction that was aborted.
     pub(crate) const ABORTED: i16 = 32;
+    /// Such a batch, of a transaction whose commit applies the scheduling headers of its records.
+    pub(crate) const SCHEDULED: i16 = 64;
 }
 
 /// Values of `payload_compression`.

@@ -10,7 +10,9 @@ use super::{
     column::Json,
     columns::{PLAIN, Row, SNAPPY, flags, priority},
     headers,
+    schedule::Schedule,
     storage_format::StorageFormat,
+    timestamp::Timestamp,
 };
 use crate::{database::Encoding, offset::Seq, partition::PartitionKey};
 
@@ -31,6 +33,10 @@ pub(crate) struct Placement {
     pub(crate) format: StorageFormat,
     /// Set for LogAppendTime topics: the transaction's `now()` in milliseconds.
     pub(crate) log_append_time: Option<i64>,
+    /// The scheduling headers of the records apply.
+    pub(crate) is_scheduled: bool,
+    /// The time of the append, from which delays count. Required if a record has a delay.
+    pub(crate) delays_from: Option<Timestamp>,
 }
 
 /// A position in the rows of a batch, so that encoding can pause while rows are sent.
@@ -103,7 +109,7 @@ impl RowMaker {
         let header = &batch.header;
         let timestamp = at.log_append_time.unwrap_or(batch.summary.max_timestamp);
         let mut payload = &batch.bytes;
-        let mut flags = flags::SEGMENT;
+        let mut flags = flags::SEGMENT | if at.is_scheduled { flags::SCHEDULED } else { 0 };
         if let Some(time) = at.log_append_time {
             self.stamped = batch.appended_at(time);
             payload = &self.stamped;
@@ -116,6 +122,7 @@ impl RowMaker {
             partition: at.partition,
             seq: at.first_seq.plus(i64::from(header.records_count) - 1),
             priority: priority::SEGMENT,
+            deliver_at: None,
             routing_key: "",
             payload,
             payload_compression: PLAIN,
@@ -198,10 +205,13 @@ impl RowMaker {
             headers::encode(record.headers.iter(), self.encoding, &mut self.json);
             Json(self.json.as_str())
         });
+        let schedule = if at.is_scheduled { Schedule::of(record).ok().flatten() } else { None };
+        let Schedule { priority, delay_ms } = schedule.unwrap_or_default();
         Row {
             partition: at.partition,
             seq: at.first_seq,
-            priority: priority::RECORD,
+            priority,
+            deliver_at: at.delays_from.filter(|_| delay_ms > 0).map(|time| time.plus_ms(delay_ms)),
             routing_key,
             payload,
             payload_compression,

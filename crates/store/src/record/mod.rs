@@ -8,7 +8,9 @@ mod copy;
 mod decode;
 mod encode;
 mod headers;
+mod schedule;
 mod storage_format;
+mod timestamp;
 
 pub(crate) use chunk::RowChunk;
 pub(crate) use columns::{
@@ -20,4 +22,7 @@ pub(crate) use decode::{RecordRow, Segment, Stored, Value};
 pub use encode::PayloadCompression;
 pub(crate) use encode::{Placement, RowCursor, RowMaker};
 pub(crate) use headers::Header;
+pub(crate) use schedule::SCHEDULING_HEADERS;
+pub use schedule::{Schedule, Scheduling};
 pub use storage_format::{STORAGE_FORMAT, StorageFormat};
+pub(crate) use timestamp::Timestamp;

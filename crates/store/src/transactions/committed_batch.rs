@@ -12,7 +12,7 @@ use crate::{
     error::StoreError,
     offset::Seq,
     partition::PartitionKey,
-    record::{Placement, RecordColumns, Row, RowCursor, StorageFormat, Stored},
+    record::{Placement, RecordColumns, Row, RowCursor, StorageFormat, Stored, Timestamp},
 };
 
 /// Smaller batches are not counted: only a few transactions end concurrently, each with one batch at a time.
@@ -53,6 +53,8 @@ impl CommittedBatch {
                 first_seq: old.first_seq,
                 format: StorageFormat::Rows,
                 log_append_time: old.log_append_time,
+                is_scheduled: row.try_get("is_scheduled")?,
+                delays_from: Some(Timestamp(row.try_get("enqueued_us")?)),
             },
             max_timestamp_before: row.try_get::<Option<i64>, _>("max_timestamp_before")?.unwrap_or(-1),
             log_start: Seq::new(row.try_get("log_start_seq")?),

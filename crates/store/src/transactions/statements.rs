@@ -122,20 +122,24 @@ statements! {
     pending_offsets: "SELECT DISTINCT topic_id, partition_id FROM {kafka_transaction_offset} WHERE consumer_group = $1";
 
     /// ($1 producer id) → the next record batches, of about 4 MiB, of topics that are stored as rows; they are gone then,
-    /// and the next call goes on behind them, unless `are_last`.
+    /// and the next call goes on behind them, unless `are_last`. Batches that are `is_scheduled` are taken from any topic: their
+    /// topic had scheduling headers enabled at the append (flag 64), and still has.
     take_batches: "WITH next AS MATERIALIZED (SELECT * FROM (\
           SELECT m.*, sum(m.payload_bytes) OVER (ORDER BY m.topic_id, m.partition_id, m.enqueue_seq) - m.payload_bytes AS bytes_before \
           FROM (SELECT m.* FROM {kafka_transaction_partition} p \
-            JOIN {topic} t ON t.id = p.topic_id AND t.kafka_config->>'pgqueue.storage.format' IS DISTINCT FROM 'batches' \
-            CROSS JOIN LATERAL (SELECT m.topic_id, m.partition_id, m.enqueue_seq, m.enqueued_at, m.payload_bytes FROM {message} m \
-              WHERE {batches} ORDER BY m.enqueue_seq LIMIT 1000) m \
+            JOIN (SELECT id, kafka_config->>'pgqueue.storage.format' IS DISTINCT FROM 'batches' AS has_rows, \
+                coalesce(lower(kafka_config->>'pgqueue.scheduling.headers') = 'true', false) AS schedules FROM {topic}) t \
+              ON t.id = p.topic_id AND (t.has_rows OR t.schedules) \
+            CROSS JOIN LATERAL (SELECT m.topic_id, m.partition_id, m.enqueue_seq, m.enqueued_at, m.payload_bytes, \
+                t.schedules AND m.kafka_flags & 64 <> 0 AS is_scheduled FROM {message} m \
+              WHERE {batches} AND (t.has_rows OR m.kafka_flags & 64 <> 0) ORDER BY m.enqueue_seq LIMIT 1000) m \
             WHERE p.producer_id = $1 LIMIT 1000) m) m WHERE bytes_before < 4194304), \
         m AS (DELETE FROM {message} m USING next n WHERE m.topic_id = n.topic_id AND m.partition_id = n.partition_id \
-          AND m.enqueue_seq = n.enqueue_seq AND m.enqueued_at = n.enqueued_at RETURNING m.*), \
+          AND m.enqueue_seq = n.enqueue_seq AND m.enqueued_at = n.enqueued_at RETURNING m.*, n.is_scheduled), \
         passed AS (UPDATE {kafka_transaction_partition} p SET first_seq = t.last_seq + 1 \
           FROM (SELECT topic_id, partition_id, max(enqueue_seq) AS last_seq FROM next GROUP BY topic_id, partition_id) t \
           WHERE p.producer_id = $1 AND p.topic_id = t.topic_id AND p.partition_id = t.partition_id) \
-        SELECT {record_columns}, m.topic_id, m.partition_id, m.enqueued_at::text AS enqueued_at, \
+        SELECT {record_columns}, m.topic_id, m.partition_id, m.is_scheduled, m.enqueued_at::text AS enqueued_at, \
           (extract(epoch FROM m.enqueued_at) * 1000000)::bigint - 946684800000000 AS enqueued_us, \
           (SELECT coalesce(b.kafka_max_timestamp, b.kafka_timestamp, floor(extract(epoch FROM b.enqueued_at) * 1000)::bigint) \
             FROM {message} b WHERE b.topic_id = m.topic_id AND b.partition_id = m.partition_id \

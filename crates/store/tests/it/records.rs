@@ -110,6 +110,7 @@ impl Log {
             batch,
             format: self.format,
             log_append_time: self.log_append_time,
+            scheduling: store::Scheduling::None,
             transactional_id: None,
             begins_at_zero: false,
             role: None,

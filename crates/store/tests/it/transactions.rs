@@ -88,6 +88,7 @@ impl Log {
             batch: batch.produced(),
             format: StorageFormat::Batches,
             log_append_time: self.log_append_time,
+            scheduling: store::Scheduling::None,
             transactional_id: transactional_id.map(Into::into),
             begins_at_zero: false,
             role: None,

@@ -1,7 +1,7 @@
 //! Validates a batch and brings it into its stored form, reserving memory before it is allocated.
 
 use bytes::Bytes;
-use store::{StorageFormat, TopicConfig};
+use store::{Scheduling, StorageFormat, TopicConfig};
 use wire::{
     ErrorCode,
     batch::{BatchError, BatchView, Compression, ProduceLimits, ProducedBatch},
@@ -18,6 +18,7 @@ const MIN_COUNTED_ROW_BYTES: usize = 4 * 1024 * 1024;
 pub(super) struct Prepared {
     pub(super) batch: ProducedBatch,
     pub(super) format: StorageFormat,
+    pub(super) scheduling: Scheduling,
     pub(super) memory: BatchReservation,
 }
 
@@ -79,8 +80,14 @@ impl Input {
             batch => batch?,
         };
         check(&batch)?;
-        // A transactional batch becomes rows when its transaction commits.
-        let format = if batch.header.is_transactional() { StorageFormat::Batches } else { config.storage_format };
+        let scheduling = if config.scheduling_headers { Scheduling::of(&batch) } else { Scheduling::None };
+        let format = match scheduling {
+            // A transactional batch becomes rows when its transaction commits.
+            _ if batch.header.is_transactional() => StorageFormat::Batches,
+            Scheduling::None => config.storage_format,
+            // Only record rows have a priority and a delay.
+            Scheduling::Priorities | Scheduling::Delays => StorageFormat::Rows,
+        };
         let recompresses = format == StorageFormat::Batches && batch.needs_recompression(config.compression);
         let derived = if recompresses { 2 * batch.records.len() } else { row_buffer_bytes(&batch, format) };
         let mut needed = derived + if is_compressed { batch.records.len() } else { 0 };
@@ -93,7 +100,7 @@ impl Input {
             needed = row_buffer_bytes(&batch, format) + if recompresses { batch.bytes.len() } else { 0 };
         }
         memory.shrink_to(needed);
-        Ok(Attempt::Done(Box::new(Prepared { batch, format, memory })))
+        Ok(Attempt::Done(Box::new(Prepared { batch, format, scheduling, memory })))
     }
 }
 

@@ -434,6 +434,7 @@ mod tests {
                 batch,
                 format: StorageFormat::Rows,
                 log_append_time: false,
+                scheduling: crate::Scheduling::None,
                 transactional_id: None,
                 begins_at_zero: false,
                 role: None,

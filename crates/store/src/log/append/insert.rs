@@ -18,7 +18,7 @@ use crate::{
     log::Log,
     offset::Seq,
     partition::{BindPartitions, PartitionKey},
-    record::{Placement, RowArrays, RowMaker},
+    record::{RowArrays, RowMaker},
 };
 
 /// More rows are quicker by COPY.
@@ -46,8 +46,7 @@ pub(super) async fn insert(
         let batches = item.pending.iter().map(|pending| &pending.append.batch);
         let placing = Placing::of(batches, *next_seq, &mut item.memory.producers, None, |_, _| None);
         for (append, first_seq) in placing.writes(&item.pending) {
-            let placement =
-                Placement { partition: item.partition, first_seq, format: append.format, log_append_time: None };
+            let placement = append.placement(first_seq, None);
             rows.each_row(&append.batch, placement, &mut item.memory.max_timestamp, |row| arrays.push(row));
         }
         placed.push(placing);
@@ -105,7 +104,10 @@ fn expected_end(item: &Work) -> Option<Seq> {
     let is_known = !memory.is_suspect
         && item.pending.iter().all(|pending| {
             let (append, header) = (&pending.append, &pending.append.batch.header);
-            !append.log_append_time && append.role.is_none() && !header.is_transactional() && knows(header.producer_id)
+            !append.needs_database_time()
+                && append.role.is_none()
+                && !header.is_transactional()
+                && knows(header.producer_id)
         });
     memory.next_seq.filter(|_| is_known)
 }

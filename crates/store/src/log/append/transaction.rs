@@ -21,7 +21,7 @@ use crate::{
     log::Log,
     offset::Seq,
     partition::{BindPartitions, PartitionKey},
-    record::{CopyEncoder, Placement, RowChunk, RowCursor, RowMaker},
+    record::{CopyEncoder, RowChunk, RowCursor, RowMaker},
     transactions::{Members, Producer, Written},
 };
 
@@ -232,8 +232,7 @@ async fn copy(
     for (item, part) in work.iter_mut().zip(parts) {
         let Some(Part { placing, at }) = part else { continue };
         for (append, first_seq) in placing.writes(&item.pending) {
-            let log_append_time = at.time_ms.filter(|_| append.log_append_time);
-            let placement = Placement { partition: item.partition, first_seq, format: append.format, log_append_time };
+            let placement = append.placement(first_seq, at.time_ms);
             let mut cursor = RowCursor::new(&append.batch, placement, item.memory.max_timestamp);
             item.memory.max_timestamp = cursor.final_max_timestamp();
             if let Some(role) = &append.role {

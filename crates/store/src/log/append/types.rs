@@ -3,7 +3,12 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 use wire::batch::ProducedBatch;
 
-use crate::{error::StoreError, offset::Offset, partition::PartitionKey, record::StorageFormat};
+use crate::{
+    error::StoreError,
+    offset::{Offset, Seq},
+    partition::PartitionKey,
+    record::{Placement, Scheduling, StorageFormat, Timestamp},
+};
 
 /// One producer batch for one partition.
 pub struct Append {
@@ -13,6 +18,8 @@ pub struct Append {
     pub format: StorageFormat,
     /// The topic has `message.timestamp.type=LogAppendTime`.
     pub log_append_time: bool,
+    /// Unless this is [`Scheduling::None`], the format must be rows or the batch must be transactional.
+    pub scheduling: Scheduling,
     /// That the client names, which its producer must have; `None`: it is not asked.
     pub transactional_id: Option<Arc<str>>,
     /// With each transaction its producer begins at sequence 0 (KIP-890), also where nothing is known of it.
@@ -24,6 +31,22 @@ pub struct Append {
 }
 
 impl Append {
+    /// `now_ms` is the database's time, which the single-statement path does not know.
+    pub(super) fn placement(&self, first_seq: Seq, now_ms: Option<i64>) -> Placement {
+        Placement {
+            partition: self.partition,
+            first_seq,
+            format: self.format,
+            log_append_time: now_ms.filter(|_| self.log_append_time),
+            is_scheduled: self.scheduling != Scheduling::None,
+            delays_from: now_ms.map(Timestamp::end_of_millisecond),
+        }
+    }
+
+    pub(super) fn needs_database_time(&self) -> bool {
+        self.log_append_time || self.scheduling == Scheduling::Delays
+    }
+
     /// That are to be written.
     pub(super) fn bytes(&self) -> usize {
         match self.format {
