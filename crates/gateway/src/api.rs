@@ -168,6 +168,8 @@ mod push_telemetry;
 mod renew_delegation_token;
 mod sasl_authenticate;
 mod sasl_handshake;
+mod share_group_describe;
+mod share_group_heartbeat;
 mod sync_group;
 mod txn_offset_commit;
 mod update_features;
@@ -248,6 +250,8 @@ apis! {
     PushTelemetry: push_telemetry, OnePhase, 0..=0, RequestTimedOut;
     ListConfigResources: list_config_resources, OnePhase, 0..=1, RequestTimedOut;
     DescribeTopicPartitions: describe_topic_partitions, OnePhase, 0..=0, RequestTimedOut;
+    ShareGroupHeartbeat: share_group_heartbeat, OnePhase, 1..=1, CoordinatorNotAvailable;
+    ShareGroupDescribe: share_group_describe, OnePhase, 1..=1, CoordinatorNotAvailable;
 }
 
 /// Logs a failed request. What passes by itself is the database's story, told once by the readiness

@@ -30,6 +30,7 @@ mod members;
 mod offsets;
 mod partition_leases;
 mod save;
+mod share_groups;
 mod slot;
 mod slots;
 mod stuck;

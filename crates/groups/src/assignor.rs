@@ -1,6 +1,7 @@
 //! Server-side assignors, which compute a group's target assignment.
 
 mod range;
+pub(crate) mod simple;
 mod uniform;
 
 use std::{collections::BTreeSet, fmt, str::FromStr};

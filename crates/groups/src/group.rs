@@ -4,6 +4,7 @@
 //! group answers each of them.
 
 mod consumer;
+mod share;
 
 use std::collections::BTreeSet;
 
@@ -19,6 +20,7 @@ use crate::{
     reply::{Awaiting, JoinReply, JoinToken, LeaveReply, Reply, SyncReply, SyncToken},
     request::{CommitRequest, HeartbeatRequest, JoinRequest, LeaveRequest, SyncRequest},
     settings::Settings,
+    share::{SHARE_PROTOCOL_TYPE, ShareGroup},
     stored::StoredGroup,
     time::Millis,
 };
@@ -28,6 +30,7 @@ use crate::{
 pub enum Group {
     Classic(ClassicGroup),
     Consumer(ConsumerGroup),
+    Share(ShareGroup),
 }
 
 impl Group {
@@ -58,6 +61,9 @@ impl Group {
             StoredGroup::Consumer(stored) => {
                 Group::Consumer(ConsumerGroup::restore(id, settings, environment, &stored, members, now))
             }
+            StoredGroup::Share(stored) => {
+                Group::Share(ShareGroup::restore(id, settings, environment, &stored, members, now))
+            }
         }
     }
 
@@ -65,6 +71,7 @@ impl Group {
         match self {
             Group::Classic(_) => GroupType::Classic,
             Group::Consumer(_) => GroupType::Consumer,
+            Group::Share(_) => GroupType::Share,
         }
     }
 
@@ -83,6 +90,9 @@ impl Group {
                 let reply = Reply::Join(token, group.classic_join(now, &request));
                 Outcome { replies: vec![reply], ..self.finish_consumer_event(now) }
             }
+            Group::Share(_) => {
+                reply_now(Reply::Join(token, JoinReply::error("", GroupError::InconsistentGroupProtocol)))
+            }
         }
     }
 
@@ -93,6 +103,7 @@ impl Group {
             Group::Consumer(group) => {
                 reply_now(Reply::Sync(token, group.classic_sync(now, &request).unwrap_or_else(SyncReply::error)))
             }
+            Group::Share(_) => reply_now(Reply::Sync(token, absent::sync())),
         }
     }
 
@@ -101,6 +112,7 @@ impl Group {
         match self {
             Group::Classic(group) => group.heartbeat(now, request),
             Group::Consumer(group) => group.classic_heartbeat(now, request),
+            Group::Share(_) => Err(absent::heartbeat()),
         }
     }
 
@@ -112,6 +124,7 @@ impl Group {
                 (reply, outcome.into())
             }
             Group::Consumer(group) => (group.classic_leave(now, request), self.finish_consumer_event(now)),
+            Group::Share(_) => (absent::leave(&request), Outcome::default()),
         }
     }
 
@@ -121,6 +134,7 @@ impl Group {
         match self {
             Group::Classic(group) => group.check_commit(now, request),
             Group::Consumer(group) => group.check_commit(request),
+            Group::Share(_) => Err(GroupError::GroupIdNotFound),
         }
     }
 
@@ -133,6 +147,10 @@ impl Group {
                 group.tick(now);
                 self.finish_consumer_event(now)
             }
+            Group::Share(group) => {
+                group.tick(now);
+                share::finish(group, now)
+            }
         }
     }
 
@@ -141,6 +159,7 @@ impl Group {
         match self {
             Group::Classic(group) => group.pause(length),
             Group::Consumer(group) => group.pause(length),
+            Group::Share(group) => group.members.pause(length),
         }
     }
 
@@ -149,6 +168,7 @@ impl Group {
         match self {
             Group::Classic(group) => group.wake_at(),
             Group::Consumer(group) => group.wake_at(),
+            Group::Share(group) => group.members.wake_at(),
         }
     }
 
@@ -156,7 +176,7 @@ impl Group {
     pub fn cancel(&mut self, now: Millis, request: Awaiting) -> Outcome {
         match self {
             Group::Classic(group) => group.cancel(now, request).into(),
-            Group::Consumer(_) => Outcome::default(),
+            Group::Consumer(_) | Group::Share(_) => Outcome::default(),
         }
     }
 
@@ -185,6 +205,12 @@ impl Group {
                     group.revert(now, journal);
                 }
             }
+            Some(Undo::Share(journal)) => {
+                if let Group::Share(group) = self {
+                    group.members.revert(now, journal);
+                }
+            }
+            Some(Undo::Replace(group)) => *self = *group,
         }
         let reject = |reply| match reply {
             Reply::Join(token, _) => Reply::Join(token, JoinReply::error("", error)),
@@ -203,6 +229,10 @@ impl Group {
                 *self = Group::classic(group.id(), group.settings(), 0);
                 self.close(error)
             }
+            Group::Share(group) => {
+                *self = Group::classic(&group.id, &group.settings, 0);
+                self.close(error)
+            }
         }
     }
 
@@ -211,6 +241,7 @@ impl Group {
         match self {
             Group::Classic(group) => group.is_idle(),
             Group::Consumer(group) => group.is_idle(),
+            Group::Share(group) => group.is_idle(),
         }
     }
 
@@ -219,6 +250,7 @@ impl Group {
         match self {
             Group::Classic(group) => group.is_empty(),
             Group::Consumer(group) => group.is_empty(),
+            Group::Share(group) => group.members.is_empty(),
         }
     }
 
@@ -226,15 +258,16 @@ impl Group {
     pub fn is_dead(&self) -> bool {
         match self {
             Group::Classic(group) => group.is_dead(),
-            Group::Consumer(_) => false,
+            Group::Consumer(_) | Group::Share(_) => false,
         }
     }
 
-    /// The group epoch of a consumer group.
+    /// The group epoch of a consumer or share group.
     pub fn generation(&self) -> i32 {
         match self {
             Group::Classic(group) => group.generation(),
             Group::Consumer(group) => group.epoch(),
+            Group::Share(group) => group.members.group_epoch(),
         }
     }
 
@@ -243,6 +276,7 @@ impl Group {
         match self {
             Group::Classic(group) => group.describe(),
             Group::Consumer(group) => absent::describe(0, group.id(), false).0,
+            Group::Share(group) => absent::describe(0, &group.id, false).0,
         }
     }
 
@@ -261,6 +295,12 @@ impl Group {
                 state: group.state().name(),
                 protocol_type: CONSUMER_PROTOCOL_TYPE.to_owned(),
             },
+            Group::Share(group) => ListedGroup {
+                group_id: group.id.clone(),
+                group_type: GroupType::Share,
+                state: group.state(),
+                protocol_type: SHARE_PROTOCOL_TYPE.to_owned(),
+            },
         }
     }
 
@@ -268,8 +308,8 @@ impl Group {
     pub fn check_delete(&self) -> Result<(), GroupError> {
         match self {
             Group::Classic(group) => group.check_delete(),
-            Group::Consumer(group) if group.is_empty() => Ok(()),
-            Group::Consumer(_) => Err(GroupError::NonEmptyGroup),
+            Group::Consumer(_) | Group::Share(_) if self.is_empty() => Ok(()),
+            Group::Consumer(_) | Group::Share(_) => Err(GroupError::NonEmptyGroup),
         }
     }
 
@@ -278,6 +318,7 @@ impl Group {
         match self {
             Group::Classic(group) => group.check_offset_delete(),
             Group::Consumer(_) => Ok(()),
+            Group::Share(_) => Err(GroupError::GroupIdNotFound),
         }
     }
 
@@ -287,6 +328,7 @@ impl Group {
             Group::Classic(group) => group.check_offset_delete_of(topic),
             Group::Consumer(group) if group.is_subscribed_to(topic) => Err(GroupError::GroupSubscribedToTopic),
             Group::Consumer(_) => Ok(()),
+            Group::Share(_) => Err(GroupError::GroupIdNotFound),
         }
     }
 
@@ -297,6 +339,7 @@ impl Group {
         match self {
             Group::Classic(group) => group.needed_topics().cloned(),
             Group::Consumer(group) => group.needed_topics(),
+            Group::Share(_) => None,
         }
     }
 }

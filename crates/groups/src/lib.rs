@@ -21,8 +21,8 @@
 //! an [`Environment`]: a snapshot of the topics, and its configuration.
 //!
 //! # What survives
-//! A consumer group writes the rows of the members that an event changed, and its own row if its epochs changed. A failed
-//! write reverts the event.
+//! A consumer or share group writes the rows of the members that an event changed, and its own row if its epochs changed.
+//! A failed write reverts the event.
 //!
 //! A classic group's [`StoredGroup`] is saved when a generation begins (before a member hears its number), when its assignment is
 //! known, when a static member got a new id in `Stable`, and when the group became empty. [`Group::restore`] goes on
@@ -53,6 +53,7 @@ mod partition;
 mod reply;
 mod request;
 mod settings;
+mod share;
 mod stored;
 mod time;
 mod topics;
@@ -75,6 +76,10 @@ pub use self::{
     reply::{Awaiting, JoinMember, JoinReply, JoinToken, LeaveReply, LeaveResult, Reply, SyncReply, SyncToken},
     request::{CommitRequest, HeartbeatRequest, JoinRequest, LeaveRequest, LeavingMember, Protocol, SyncRequest},
     settings::Settings,
+    share::{
+        DescribedShareGroup, DescribedShareMember, SHARE_PROTOCOL_TYPE, ShareConfig, ShareGroup, ShareHeartbeatReply,
+        ShareHeartbeatRequest,
+    },
     stored::{
         StoredClassicGroup, StoredClassicMember, StoredClassicProtocol, StoredClassicState, StoredError, StoredGroup,
         StoredMembership,

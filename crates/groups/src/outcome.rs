@@ -3,9 +3,11 @@
 use crate::{
     classic::{ClassicGroup, ClassicOutcome, ClassicUndo},
     consumer::{ConsumerGroup, ConsumerState},
+    group::Group,
     membership::{Journal, MemberChanges},
     owned_partition::OwnedPartition,
     reply::Reply,
+    share::ShareState,
     stored::StoredGroup,
 };
 
@@ -34,6 +36,9 @@ pub(crate) enum Undo {
     Upgrade(Box<ClassicGroup>),
     /// The consumer group that a classic group replaced, and the event that caused it.
     Downgrade(Box<ConsumerGroup>, Journal<ConsumerState>),
+    Share(Journal<ShareState>),
+    /// The idle group that a share group replaced.
+    Replace(Box<Group>),
 }
 
 impl Outcome {

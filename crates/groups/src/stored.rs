@@ -13,7 +13,8 @@ pub use self::{
     membership::StoredMembership,
 };
 use crate::{
-    consumer_protocol::CONSUMER_PROTOCOL_TYPE, group_type::GroupType, owned_partition::OwnedPartition, time::Millis,
+    consumer_protocol::CONSUMER_PROTOCOL_TYPE, group_type::GroupType, owned_partition::OwnedPartition,
+    share::SHARE_PROTOCOL_TYPE, time::Millis,
 };
 
 /// The state in a group's row.
@@ -22,6 +23,8 @@ pub enum StoredGroup {
     Classic(StoredClassicGroup),
     /// The members are stored in rows of their own.
     Consumer(StoredMembership),
+    /// Stored like a consumer group.
+    Share(StoredMembership),
 }
 
 #[derive(Serialize)]
@@ -60,8 +63,8 @@ impl StoredGroup {
     pub fn to_json(&self) -> Result<String, StoredError> {
         let row = match self {
             StoredGroup::Classic(group) => ClassicRow { group, actual: None },
-            StoredGroup::Consumer(group) => {
-                ClassicRow { group: &group.placeholder(), actual: Some(group.to_actual(GroupType::Consumer)?) }
+            StoredGroup::Consumer(group) | StoredGroup::Share(group) => {
+                ClassicRow { group: &group.placeholder(), actual: Some(group.to_actual(self.group_type())?) }
             }
         };
         Ok(serde_json::to_string(&row)?)
@@ -78,10 +81,11 @@ impl StoredGroup {
         if head.version > CLASSIC_VERSION {
             return Err(StoredError::TooNew(head.version));
         }
-        match head.actual.and_then(|actual| actual.into_membership(GroupType::Consumer)) {
-            Some(group) => Ok(StoredGroup::Consumer(group?)),
-            None => Ok(StoredGroup::Classic(serde_json::from_str(json)?)),
-        }
+        Ok(match head.actual {
+            Some(actual) if actual.is_readable(GroupType::Consumer) => StoredGroup::Consumer(actual.into_membership()?),
+            Some(actual) if actual.is_readable(GroupType::Share) => StoredGroup::Share(actual.into_membership()?),
+            _ => StoredGroup::Classic(serde_json::from_str(json)?),
+        })
     }
 
     /// Stands in for a group that a newer gateway wrote, and protects it from changes while it has members.
@@ -93,13 +97,14 @@ impl StoredGroup {
         match self {
             StoredGroup::Classic(_) => GroupType::Classic,
             StoredGroup::Consumer(_) => GroupType::Consumer,
+            StoredGroup::Share(_) => GroupType::Share,
         }
     }
 
     pub fn generation(&self) -> i32 {
         match self {
             StoredGroup::Classic(group) => group.generation,
-            StoredGroup::Consumer(group) => group.group_epoch,
+            StoredGroup::Consumer(group) | StoredGroup::Share(group) => group.group_epoch,
         }
     }
 
@@ -108,13 +113,14 @@ impl StoredGroup {
         match self {
             StoredGroup::Classic(group) => group.protocol_type.as_deref().unwrap_or_default(),
             StoredGroup::Consumer(_) => CONSUMER_PROTOCOL_TYPE,
+            StoredGroup::Share(_) => SHARE_PROTOCOL_TYPE,
         }
     }
 
     pub fn has_members(&self) -> bool {
         match self {
             StoredGroup::Classic(group) => !group.members.is_empty(),
-            StoredGroup::Consumer(group) => group.member_count > 0,
+            StoredGroup::Consumer(group) | StoredGroup::Share(group) => group.member_count > 0,
         }
     }
 
@@ -122,7 +128,7 @@ impl StoredGroup {
     pub fn state_since(&self) -> Millis {
         match self {
             StoredGroup::Classic(group) => group.state_since,
-            StoredGroup::Consumer(group) => group.updated_at,
+            StoredGroup::Consumer(group) | StoredGroup::Share(group) => group.updated_at,
         }
     }
 
@@ -130,7 +136,7 @@ impl StoredGroup {
     pub fn is_assigned(&self) -> bool {
         match self {
             StoredGroup::Classic(group) => group.state == StoredClassicState::Stable,
-            StoredGroup::Consumer(_) => false,
+            StoredGroup::Consumer(_) | StoredGroup::Share(_) => false,
         }
     }
 
@@ -138,7 +144,7 @@ impl StoredGroup {
     pub fn owned_partitions(&self) -> Vec<OwnedPartition> {
         match self {
             StoredGroup::Classic(group) => group.owned_partitions(),
-            StoredGroup::Consumer(_) => Vec::new(),
+            StoredGroup::Consumer(_) | StoredGroup::Share(_) => Vec::new(),
         }
     }
 }

@@ -39,8 +39,8 @@ pub use conversion::Conversion;
 pub use database::{PoolUse, Tables};
 pub use error::{Backoff, StoreError};
 pub use groups::{
-    Committed, DeletedGroup, GroupRevision, GroupUpdate, Groups, Lag, LiveGroup, NewOffset, OffsetCommit, OffsetQuery,
-    PartitionHold, RegisteredConsumer, Registration, StoredGroup, StoredMembers, StoredOffset, StuckAhead,
+    Committed, DeletedGroup, GroupRevision, GroupUpdate, GroupUse, Groups, Lag, LiveGroup, NewOffset, OffsetCommit,
+    OffsetQuery, PartitionHold, RegisteredConsumer, Registration, StoredGroup, StoredMembers, StoredOffset, StuckAhead,
     UpdateConflict,
 };
 pub use log::{

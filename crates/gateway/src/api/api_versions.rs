@@ -20,9 +20,10 @@ use wire::messages::ResponseKind;
 use super::entry::Api;
 use crate::{context::RequestContext, error::ApiError};
 
-/// Names of features and the level that each has, always: KIP-848's, 4.0-IV3's (Kafka: `MetadataVersion`) and KIP-890's.
-pub(super) const FEATURES: [(&str, i16); 3] =
-    [("group.version", 1), ("metadata.version", 25), ("transaction.version", 2)];
+/// Names of features and the level that each has, always: KIP-848's, 4.0-IV3's (Kafka: `MetadataVersion`), share
+/// groups with dead letters (KIP-1191) and KIP-890's.
+pub(super) const FEATURES: [(&str, i16); 4] =
+    [("group.version", 1), ("metadata.version", 25), ("share.version", 2), ("transaction.version", 2)];
 
 pub(super) async fn handle(
     ctx: &RequestContext,

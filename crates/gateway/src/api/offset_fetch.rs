@@ -114,9 +114,12 @@ async fn fetch(ctx: &RequestContext, version: i16, asked: &Asked<'_>, stable: bo
         true => ctx.shared.store.transactions.pending_offsets(asked.group_id).await?,
         false => HashSet::new(),
     };
+    // A share group's start offsets are in the same table, but Kafka reports them only in DescribeShareGroupOffsets.
+    let is_share_group = ctx.shared.coordinator.is_share_group(asked.group_id);
     match &asked.topics {
+        None if is_share_group => Ok(Answer::new()),
         None => fetch_all(ctx, version, asked.group_id, &pending).await,
-        Some(topics) => fetch_named(ctx, version, asked.group_id, topics, &pending).await,
+        Some(topics) => fetch_named(ctx, version, asked.group_id, topics, &pending, is_share_group).await,
     }
 }
 
@@ -155,6 +158,7 @@ async fn fetch_named(
     group_id: &GroupId,
     topics: &[AskedTopic<'_>],
     pending: &HashSet<PartitionKey>,
+    is_share_group: bool,
 ) -> Result<Answer, ApiError> {
     let names = topics.iter().map(|topic| topic_ref(version >= BY_ID, topic.name, topic.id));
     let resolved = ctx.resolve(Operation::Describe, names).await?;
@@ -163,7 +167,7 @@ async fn fetch_named(
         keys.extend(asked.partitions.iter().flat_map(|index| key(topic, *index)));
     }
     let mut offsets: HashMap<PartitionKey, StoredOffset> = HashMap::new();
-    if !keys.is_empty() {
+    if !keys.is_empty() && !is_share_group {
         let query = OffsetQuery { group: group_id, partitions: Some(&keys) };
         let rows = ctx.shared.store.groups.fetch_offsets(&[query]).await?;
         offsets.extend(rows.into_iter().map(|offset| (offset.partition, offset)));

@@ -65,6 +65,8 @@ fn first_error(response: &ResponseKind) -> ErrorCode {
         LeaveGroup: error_code [members];
         DescribeGroups: [groups];
         ConsumerGroupDescribe: [groups];
+        ShareGroupHeartbeat: error_code;
+        ShareGroupDescribe: [groups];
         CreateTopics: [topics];
         DeleteTopics: [responses];
         DeleteRecords: [topics partitions];

@@ -34,8 +34,8 @@ pub struct ConsumerGroupsConfig {
     #[arg(long, default_value_t = 15_000, value_name = "MS", value_parser = clap::value_parser!(i32).range(1..))]
     pub group_consumer_max_heartbeat_interval_ms: i32,
 
-    /// Heartbeat interval of a member that is waiting for partitions, in milliseconds; 0 uses the normal interval, as
-    /// Kafka does
+    /// Heartbeat interval of a consumer or share group member that is waiting for partitions, in milliseconds; 0 uses
+    /// the normal interval, as Kafka does
     #[arg(long, default_value_t = 500, value_name = "MS", value_parser = clap::value_parser!(i32).range(0..))]
     pub group_consumer_waiting_heartbeat_interval_ms: i32,
 

@@ -1,5 +1,6 @@
 use std::collections::BTreeMap;
 
+use ::groups::ShareConfig;
 use clap::Args;
 
 use super::{Contradiction, GroupOverride, ShareOffsetReset};
@@ -176,6 +177,31 @@ impl ShareGroupsConfig {
         ];
         let backoff = backoff.map(|(name, default)| GroupOverride { name, default, range: 0..=i32::MAX });
         self.membership_overrides().into_iter().chain(self.delivery_overrides()).chain(backoff)
+    }
+
+    /// The membership settings of a group with the given configuration. A `waiting_interval_ms` of 0 stands for the
+    /// normal heartbeat interval.
+    pub(crate) fn membership_for_group(
+        &self,
+        configs: &BTreeMap<String, String>,
+        waiting_interval_ms: i32,
+    ) -> ShareConfig {
+        let [session_timeout_ms, mut heartbeat_interval_ms, assignment_interval_ms] =
+            self.membership_overrides().map(|option| option.value(configs));
+        // Possible after clamping or a change by SQL, and would expire every member.
+        if heartbeat_interval_ms >= session_timeout_ms {
+            heartbeat_interval_ms = (session_timeout_ms / 3).max(1);
+        }
+        ShareConfig {
+            session_timeout_ms,
+            heartbeat_interval_ms,
+            waiting_heartbeat_interval_ms: match waiting_interval_ms {
+                0 => heartbeat_interval_ms,
+                interval_ms => interval_ms.min(heartbeat_interval_ms),
+            },
+            assignment_interval_ms,
+            max_size: self.group_share_max_size as usize,
+        }
     }
 
     /// The delivery settings of a group with the given configuration. An invalid value, which only SQL can store,

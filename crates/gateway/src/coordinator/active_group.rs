@@ -1,8 +1,11 @@
 //! A group in memory.
 
-use std::sync::Arc;
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
+};
 
-use groups::{Group, GroupError, Millis, StoredGroup};
+use groups::{Group, GroupError, GroupType, Millis, StoredGroup};
 use store::GroupRevision;
 use tokio::{
     sync::{Mutex, OwnedMutexGuard, watch},
@@ -17,6 +20,8 @@ pub(super) struct ActiveGroup {
     pub(super) id: String,
     state: Arc<Mutex<ActiveState>>,
     wake: watch::Sender<Wake>,
+    /// As of the last time that the group was unlocked.
+    is_share_group: AtomicBool,
 }
 
 /// What the group's mutex guards.
@@ -51,9 +56,18 @@ impl ActiveGroup {
         revision: Option<GroupRevision>,
     ) -> Arc<Self> {
         let (wake, _) = watch::channel(group.wake_at().map_or(Wake::Never, Wake::At));
+        let is_share_group = AtomicBool::new(group.group_type() == GroupType::Share);
         let state =
             ActiveState { group, saved, revision, failed_at: None, waiting: Waiting::default(), is_dropped: false };
-        Arc::new(Self { id: id.to_owned(), state: Arc::new(Mutex::new(state)), wake })
+        Arc::new(Self { id: id.to_owned(), state: Arc::new(Mutex::new(state)), wake, is_share_group })
+    }
+
+    pub(super) fn is_share_group(&self) -> bool {
+        self.is_share_group.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn set_group_type(&self, group_type: GroupType) {
+        self.is_share_group.store(group_type == GroupType::Share, Ordering::Relaxed);
     }
 
     pub(super) async fn lock(&self) -> OwnedMutexGuard<ActiveState> {

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use groups::{DescribedGroup, GroupError, GroupType, ListedGroup, Rejection, absent};
+use groups::{DescribedGroup, GroupError, GroupType, ListedGroup, Rejection, SHARE_PROTOCOL_TYPE, absent};
 use store::DeletedGroup;
 use wire::ErrorCode;
 
@@ -38,6 +38,11 @@ impl Coordinator {
             .filter(|group_id| self.check_owned(group_id).is_ok())
             .map(|group_id| (group_id.clone(), ListedGroup::empty(&group_id, GroupType::Classic, "")))
             .collect();
+        for group_id in self.store.groups.groups_with_queues().await? {
+            if self.check_owned(&group_id).is_ok() {
+                listed.insert(group_id.clone(), ListedGroup::empty(&group_id, GroupType::Share, SHARE_PROTOCOL_TYPE));
+            }
+        }
         let mut active = Vec::new();
         for slot in self.served() {
             slot.for_each(|id, entry| match entry {

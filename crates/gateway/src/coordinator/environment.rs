@@ -1,6 +1,6 @@
-//! The cached topics and group configurations that consumer groups depend on.
+//! The cached topics and group configurations that consumer and share groups depend on.
 //!
-//! Requests refresh the cache, so a gateway without consumer groups never queries them.
+//! Requests refresh the cache, so a gateway without such groups never queries them.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -61,8 +61,14 @@ impl EnvironmentCache {
 
     pub(super) fn get(&self, group_id: &str) -> Environment {
         let cached = self.cached();
-        let config = self.config.for_group(cached.group_configs.get(group_id).unwrap_or(&BTreeMap::new()));
-        Environment { topics: Arc::new(AuthorizedTopics::new(cached.topics.clone(), self.authorizer.clone())), config }
+        let no_configs = BTreeMap::new();
+        let configs = cached.group_configs.get(group_id).unwrap_or(&no_configs);
+        let waiting_interval_ms = self.config.group_consumer_waiting_heartbeat_interval_ms;
+        Environment {
+            topics: Arc::new(AuthorizedTopics::new(cached.topics.clone(), self.authorizer.clone())),
+            config: self.config.for_group(configs),
+            share_config: self.share_config.membership_for_group(configs, waiting_interval_ms),
+        }
     }
 
     /// Makes the cache reflect everything that was committed before this call.

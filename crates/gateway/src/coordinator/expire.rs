@@ -13,7 +13,8 @@ impl Coordinator {
         let live = self.live_groups().await;
         let slots: Vec<_> = self.served().iter().map(|slot| slot.lease).collect();
         let expired = self.store.groups.expire_offsets(self.offsets_retention, &slots, &live).await?;
-        let with_offsets: BTreeSet<String> = self.store.groups.groups_with_offsets().await?.into_iter().collect();
+        let mut with_offsets: BTreeSet<String> = self.store.groups.groups_with_offsets().await?.into_iter().collect();
+        with_offsets.extend(self.store.groups.groups_with_queues().await?);
         let retention = i64::try_from(self.offsets_retention.as_millis()).unwrap_or(i64::MAX);
         let before = self.clock.now().saturating_sub(retention);
         let mut over = Vec::new();

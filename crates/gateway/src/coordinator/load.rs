@@ -60,13 +60,15 @@ impl Coordinator {
         let members = members.unwrap_or_default();
         let (environment, now) = (self.environments.get(group_id), self.clock.now());
         let group = Group::restore_with_members(group_id, &self.settings, environment, stored.clone(), &members, now);
-        if let (StoredGroup::Consumer(row), Some(loaded)) = (&stored, group.describe_consumer_group())
-            && loaded.members.len() != row.member_count
+        let consumers = group.describe_consumer_group().map(|group| group.members.len());
+        let loaded = consumers.or_else(|| group.describe_share_group().map(|group| group.members.len()));
+        if let (StoredGroup::Consumer(row) | StoredGroup::Share(row), Some(loaded)) = (&stored, loaded)
+            && loaded != row.member_count
         {
             warn!(
                 group = group_id,
                 expected = row.member_count,
-                loaded = loaded.members.len(),
+                loaded,
                 "rows of kafka_group_member are missing or unreadable; the affected members must rejoin"
             );
         }

@@ -56,6 +56,7 @@ impl Drop for LockedGroup {
         if state.is_dropped {
             return;
         }
+        self.group.set_group_type(state.group.group_type());
         let used_for = self.since.elapsed();
         if used_for > LONG {
             // For Postgres; heartbeats of live members have waited here meanwhile.

@@ -112,8 +112,9 @@ impl Coordinator {
 
     async fn note_saved(&self, locked: &mut LockedGroup, save: StoredGroup) {
         let has_members = save.has_members();
+        let holds_leases = !matches!(save, StoredGroup::Share(_));
         let before = locked.state.saved.replace(save);
-        if !has_members && before.is_some_and(|before| before.has_members()) {
+        if holds_leases && !has_members && before.is_some_and(|before| before.has_members()) {
             self.release_leases(&locked.group.id, locked.slot.lease).await;
         }
     }

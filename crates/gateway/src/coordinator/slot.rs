@@ -5,7 +5,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use groups::{Group, Millis, Settings, StoredGroup};
+use groups::{Group, GroupType, Millis, Settings, StoredGroup};
 use store::SlotLease;
 
 use super::active_group::ActiveGroup;
@@ -58,6 +58,13 @@ impl SlotGroups {
             groups.insert(id.to_owned(), Entry::Active(group.clone()));
             Found { group, is_new: true, existed: false }
         }))
+    }
+
+    pub(super) fn is_share_group(&self, id: &str) -> bool {
+        self.groups().as_ref().and_then(|groups| groups.get(id)).is_some_and(|entry| match entry {
+            Entry::Idle(stored) => stored.group_type() == GroupType::Share,
+            Entry::Active(group) => group.is_share_group(),
+        })
     }
 
     /// The group leaves the memory: what is left of it is its stored form, if it has one.

@@ -326,3 +326,35 @@ async fn another_gateway_goes_by_a_change_within_a_second_or_so() {
     tells(&mut one, "max.message.bytes", ("100", 1)).await;
     second.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn share_group_configurations_follow_the_options() {
+    const STORED: &str =
+        "SELECT configs::text FROM queue.metadata_queue_kafka_config WHERE resource_type = 'group-static'";
+    let gateway = TestGateway::start_with(|config| {
+        config.server.share_groups.group_share_delivery_count_limit = 3;
+        config.server.share_groups.group_share_min_record_lock_duration_ms = 1_000;
+    })
+    .await;
+    let (mut client, mut sql) = (gateway.client().await, gateway.database().connection().await);
+    let stored: Vec<String> = sqlx::query_scalar(STORED).fetch_all(&mut sql).await.unwrap();
+    assert_eq!(stored, [r#"{"share.delivery.count.limit": "3"}"#]);
+    assert_eq!(told(&mut client, GROUP, "g", "share.delivery.count.limit").await, ("3".to_owned(), 4));
+    for (name, valid, invalid) in [
+        ("share.record.lock.duration.ms", "1000", &["999", "60001"][..]),
+        ("share.delivery.count.limit", "10", &["1", "11"]),
+        ("share.auto.offset.reset", "by_duration:PT1H", &["none", "by_duration:P1H"]),
+        ("pgqueue.retry.backoff.ms", "100", &["-1"]),
+        ("errors.deadletterqueue.topic.name", "dlq.jobs", &["jobs", "__dlq", "dlq.a b"]),
+    ] {
+        set(&mut client, GROUP, "g", name, valid).await;
+        for value in invalid {
+            let code = alter(&mut client, GROUP, "g", &[(SET, name, Some(value))]).await;
+            assert_eq!(code, wire::ErrorCode::InvalidConfig.code(), "{name}={value}");
+        }
+    }
+
+    let gateway = TestGateway::start_on(gateway.stop().await.0, |_| {}).await;
+    let stored = sqlx::query(STORED).fetch_optional(&mut gateway.database().connection().await).await.unwrap();
+    assert!(stored.is_none(), "a gateway with default options removes the row");
+}

@@ -45,6 +45,7 @@ mod roles;
 mod samples;
 mod sasl;
 mod scheduling_headers;
+mod share_groups;
 mod sql_create_topic;
 mod strangers;
 mod stuck_ahead;

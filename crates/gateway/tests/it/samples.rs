@@ -425,6 +425,11 @@ const SAMPLES: &[Sample] = &[
         ConsumerGroupDescribeRequest::default().with_group_ids(vec![group_id("unknown")]).into()
     })
     .told(|_| ErrorCode::GroupIdNotFound),
+    Sample::new(ApiKey::ShareGroupHeartbeat, |_, subject| {
+        crate::share_groups::join("sharing", "member", subject.topic).into()
+    }),
+    Sample::new(ApiKey::ShareGroupDescribe, |_, _| crate::share_groups::describe_request("unknown").into())
+        .told(|_| ErrorCode::GroupIdNotFound),
     Sample::new(ApiKey::GetTelemetrySubscriptions, |_, _| GetTelemetrySubscriptionsRequest::default().into())
         .while_away(WhileAway::AsAlways),
     Sample::new(ApiKey::PushTelemetry, |_, _| {

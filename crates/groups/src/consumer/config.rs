@@ -4,6 +4,7 @@ use std::{fmt, str::FromStr, sync::Arc};
 
 use crate::{
     assignor::Assignor,
+    share::ShareConfig,
     topics::{NoTopics, TopicSource},
 };
 
@@ -12,6 +13,7 @@ use crate::{
 pub struct Environment {
     pub topics: Arc<dyn TopicSource>,
     pub config: ConsumerConfig,
+    pub share_config: ShareConfig,
 }
 
 /// Kafka's `group.consumer.*` settings, with the group's own `consumer.*` configuration applied.
@@ -41,7 +43,11 @@ pub enum MigrationPolicy {
 
 impl Default for Environment {
     fn default() -> Environment {
-        Environment { topics: Arc::new(NoTopics), config: ConsumerConfig::default() }
+        Environment {
+            topics: Arc::new(NoTopics),
+            config: ConsumerConfig::default(),
+            share_config: ShareConfig::default(),
+        }
     }
 }
 

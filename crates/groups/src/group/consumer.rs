@@ -19,8 +19,10 @@ use crate::{
 impl Group {
     /// Sets the topics and configuration for the following events. A classic group needs neither.
     pub fn set_environment(&mut self, environment: impl FnOnce() -> Environment) {
-        if let Group::Consumer(group) = self {
-            group.set_environment(environment());
+        match self {
+            Group::Classic(_) => {}
+            Group::Consumer(group) => group.set_environment(environment()),
+            Group::Share(group) => group.environment = environment(),
         }
     }
 
@@ -41,6 +43,7 @@ impl Group {
                 return Ok((group.heartbeat(now, request)?, self.finish_consumer_event(now)));
             }
             Group::Classic(group) => group,
+            Group::Share(group) => return Err(Rejection::wrong_group_type(&group.id, GroupType::Consumer)),
         };
         if classic.is_dead() {
             return Err(Rejection::new(GroupError::CoordinatorNotAvailable, "The group was deleted or has moved."));
@@ -60,7 +63,7 @@ impl Group {
     /// ConsumerGroupDescribe; `None` if the group has another type.
     pub fn describe_consumer_group(&self) -> Option<DescribedConsumerGroup> {
         match self {
-            Group::Classic(_) => None,
+            Group::Classic(_) | Group::Share(_) => None,
             Group::Consumer(group) => Some(group.describe()),
         }
     }
@@ -68,7 +71,7 @@ impl Group {
     /// OffsetFetch, which names a member from version 9 on.
     pub fn check_fetch(&self, member_id: Option<&str>, member_epoch: i32) -> Result<(), GroupError> {
         match self {
-            Group::Classic(_) => Ok(()),
+            Group::Classic(_) | Group::Share(_) => Ok(()),
             Group::Consumer(group) => group.check_fetch(member_id, member_epoch),
         }
     }
@@ -78,6 +81,7 @@ impl Group {
         match self {
             Group::Classic(_) => saved.owned_partitions(),
             Group::Consumer(group) => group.owned_partitions(),
+            Group::Share(_) => Vec::new(),
         }
     }
 

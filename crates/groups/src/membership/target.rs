@@ -19,6 +19,15 @@ impl<S: Clone + PartialEq> Membership<S> {
     /// Resolves the subscription of `member_id` if it is new, and all subscriptions if the source has changed. Bumps
     /// the group epoch if a member's topics or their partition counts differ from before.
     pub(crate) fn resolve_subscriptions(&mut self, source: &dyn TopicSource, member_id: &str) {
+        self.resolve(source, member_id, 1);
+    }
+
+    /// The same for a group whose members can share a partition.
+    pub(crate) fn resolve_shared_subscriptions(&mut self, source: &dyn TopicSource, member_id: &str) {
+        self.resolve(source, member_id, usize::MAX);
+    }
+
+    fn resolve(&mut self, source: &dyn TopicSource, member_id: &str, max_owners: usize) {
         let outdated: Vec<String> = if self.resolved_version != Some(source.version()) {
             self.entries.keys().cloned().collect()
         } else if self.entries.get(member_id).is_some_and(|entry| entry.topics.is_none()) {
@@ -44,14 +53,14 @@ impl<S: Clone + PartialEq> Membership<S> {
                 (entry.topics, entry.member.topics_hash) = (Some(topics), hash);
             }
         }
-        if is_first && !self.is_assigning() && !self.is_target_complete() {
+        if is_first && !self.is_assigning() && !self.is_target_complete(max_owners) {
             self.bump_epoch();
         }
     }
 
     /// Whether every subscribed partition is in a target. Loaded rows can violate this if some were deleted, or if
     /// PostgreSQL lost some writes in a failover.
-    fn is_target_complete(&self) -> bool {
+    fn is_target_complete(&self, max_owners: usize) -> bool {
         let mut topics = TopicSet::new();
         let mut targets: BTreeMap<Partition, usize> = BTreeMap::new();
         for entry in self.entries.values() {
@@ -60,7 +69,7 @@ impl<S: Clone + PartialEq> Membership<S> {
         }
         let mut all =
             topics.into_iter().flat_map(|(topic_id, n)| (0..n).map(move |index| Partition { topic_id, index }));
-        all.all(|partition| targets.get(&partition) == Some(&1))
+        all.all(|partition| targets.get(&partition).is_some_and(|owners| *owners <= max_owners))
     }
 
     /// Whether the member's resolved subscription includes the topic.

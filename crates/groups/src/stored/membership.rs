@@ -56,10 +56,13 @@ impl StoredClassicGroup {
 }
 
 impl Actual {
-    /// Returns `None` if the group has another type or a newer format.
-    pub(super) fn into_membership(self, group_type: GroupType) -> Option<serde_json::Result<StoredMembership>> {
-        let is_known = self.group_type == group_type.name() && self.version <= MEMBERSHIP_VERSION;
-        is_known.then(|| serde_json::from_value(self.state))
+    /// False if the group has another type or a newer format.
+    pub(super) fn is_readable(&self, group_type: GroupType) -> bool {
+        self.group_type == group_type.name() && self.version <= MEMBERSHIP_VERSION
+    }
+
+    pub(super) fn into_membership(self) -> serde_json::Result<StoredMembership> {
+        serde_json::from_value(self.state)
     }
 }
 

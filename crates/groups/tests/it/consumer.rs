@@ -3,5 +3,6 @@
 mod heartbeat;
 mod migration;
 mod server;
+mod share;
 mod simulation;
 mod storage;

@@ -135,8 +135,8 @@ impl Server {
         self.group.set_environment(|| environment);
     }
 
-    fn environment(&self) -> Environment {
-        Environment { topics: self.topics.clone(), config: self.config }
+    pub(super) fn environment(&self) -> Environment {
+        Environment { topics: self.topics.clone(), config: self.config, ..Environment::default() }
     }
 
     pub(super) fn try_send(

@@ -71,6 +71,13 @@ statements! {
     /// → consumer_group of each group with an offset, sorted.
     groups: "SELECT DISTINCT consumer_group FROM {consumer_offset} ORDER BY consumer_group";
 
+    /// → consumer_group of each group with a queue.
+    groups_with_queues: "SELECT DISTINCT consumer_group FROM {kafka_queue} WHERE partition_id >= 0";
+
+    /// ($1 group) → has_queues, has_kafka_offsets.
+    group_use: "SELECT EXISTS (SELECT FROM {kafka_queue} WHERE consumer_group = $1 AND partition_id >= 0) AS has_queues, \
+        EXISTS (SELECT FROM {consumer_offset} o WHERE consumer_group = $1 AND {is_kafkas}) AS has_kafka_offsets";
+
     /// ($1 group, $2 topic ids, $3 partition ids) → topic_id, partition_id of those that had an offset.
     delete: include_str!("delete_offsets.sql");
 
