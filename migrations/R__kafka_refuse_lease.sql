@@ -26,7 +26,8 @@ BEGIN
     IF NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_partition_lease p
                    WHERE p.consumer_group = NEW.consumer_group)
         AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_transaction_partition p
-                        WHERE p.first_seq IS NOT NULL) THEN
+                        WHERE p.first_seq IS NOT NULL)
+        AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = NEW.consumer_group) THEN
         RETURN NEW;
     END IF;
 
@@ -48,6 +49,12 @@ BEGIN
                  AND p.partition_id = message.partition_id
                  AND (p.locked_until > now() OR o.offset_value >= message.enqueue_seq)) THEN
         RETURN NULL;
+    END IF;
+
+    IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = NEW.consumer_group AND q.topic_id = message.topic_id) THEN
+        IF NOT __SCHEMA__.__PREFIX___kafka_queue_admits_worker(NEW.consumer_group, message.topic_id, message.partition_id, message.enqueue_seq) THEN
+            RETURN NULL;
+        END IF;
     END IF;
     RETURN NEW;
 END
@@ -78,7 +85,9 @@ BEGIN
     END IF;
     IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_partition_lease p
                WHERE p.consumer_group = NEW.consumer_group AND p.topic_id = NEW.topic_id
-                 AND p.partition_id = NEW.partition_id) THEN
+                 AND p.partition_id = NEW.partition_id)
+        OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q
+                    WHERE q.consumer_group = NEW.consumer_group AND q.topic_id = NEW.topic_id AND q.partition_id = NEW.partition_id) THEN
         SELECT o.offset_value INTO present FROM __SCHEMA__.__PREFIX___consumer_offset o
         WHERE o.consumer_group = NEW.consumer_group AND o.topic_id = NEW.topic_id AND o.partition_id = NEW.partition_id
         FOR UPDATE;

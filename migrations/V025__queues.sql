@@ -95,9 +95,14 @@ CREATE TABLE IF NOT EXISTS __SCHEMA__.__PREFIX___kafka_queue_dead (
     dead_letter_topic_id bigint,
     delivery_count       int         NOT NULL,
     priority             smallint    NOT NULL,
+    -- The dead letter needs a copy of a record that only a gateway can decompress.
+    is_pending           boolean     NOT NULL DEFAULT false,
     reason               text        NOT NULL,
     PRIMARY KEY (queue_id, seq)
 );
+
+CREATE INDEX IF NOT EXISTS __PREFIX___kafka_queue_dead_pending
+    ON __SCHEMA__.__PREFIX___kafka_queue_dead (queue_id, seq) WHERE is_pending;
 
 -- step: the privileges of kafka_group
 -- A restricted role that runs gateways needs no new grant.

@@ -7,7 +7,7 @@ use testkit::TestDatabase;
 use crate::{ADVISORY_LOCKS, number, run, texts};
 
 pub const DATAHUB_MADE: &str = include_str!("sql/datahub_made.sql");
-pub const SCRIPTS: [&str; 52] = [
+pub const SCRIPTS: [&str; 65] = [
     "V001__pgqueue.sql",
     "V002__gateway.sql",
     "V003__groups.sql",
@@ -59,6 +59,19 @@ pub const SCRIPTS: [&str; 52] = [
     "R__outbox.sql",
     "R__topic_configs.sql",
     "R__create_topic.sql",
+    "R__queue_records.sql",
+    "R__queue_state.sql",
+    "R__queue_dead_letters.sql",
+    "R__queue_settle.sql",
+    "R__queue_offsets.sql",
+    "R__queue_handover.sql",
+    "R__queue_scan.sql",
+    "R__queue_partition.sql",
+    "R__queue_acquire.sql",
+    "R__queue_views.sql",
+    "R__queue_share.sql",
+    "R__queue_workers.sql",
+    "R__queue_consume.sql",
     "R__privileges.sql",
 ];
 

@@ -83,7 +83,7 @@ pub(super) static VERSIONED: [Script; 24] = [
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 27] = [
+pub(super) static REPEATABLE: [Script; 40] = [
     script!("R__functions.sql"),
     script!("R__kafka_segments.sql"),
     script!("R__kafka_transactions.sql"),
@@ -110,6 +110,19 @@ pub(super) static REPEATABLE: [Script; 27] = [
     script!("R__outbox.sql"),
     script!("R__topic_configs.sql"),
     script!("R__create_topic.sql"),
+    script!("R__queue_records.sql"),
+    script!("R__queue_state.sql"),
+    script!("R__queue_dead_letters.sql"),
+    script!("R__queue_settle.sql"),
+    script!("R__queue_offsets.sql"),
+    script!("R__queue_handover.sql"),
+    script!("R__queue_scan.sql"),
+    script!("R__queue_partition.sql"),
+    script!("R__queue_acquire.sql"),
+    script!("R__queue_views.sql"),
+    script!("R__queue_share.sql"),
+    script!("R__queue_workers.sql"),
+    script!("R__queue_consume.sql"),
     script!("R__privileges.sql"),
 ];
 

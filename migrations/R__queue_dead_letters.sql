@@ -1,0 +1,115 @@
+-- Makes records dead and writes their dead letters (KIP-1191; queues.md section 4).
+
+-- step: sending one dead letter through the outbox
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_send_dead_letter(dead __SCHEMA__.__PREFIX___kafka_queue_dead, key bytea, value bytea, headers jsonb)
+RETURNS void
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    transaction_key CONSTANT xid8 := __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id());
+    source          record;
+BEGIN
+    SELECT q.consumer_group, q.partition_id, t.topic_name, q.partition_id % target.partition_count AS target_partition INTO source
+      FROM __SCHEMA__.__PREFIX___kafka_queue q JOIN __SCHEMA__.__PREFIX___topic t ON t.id = q.topic_id JOIN __SCHEMA__.__PREFIX___topic target ON target.id = dead.dead_letter_topic_id
+     WHERE q.id = dead.queue_id;
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id)
+    VALUES (transaction_key, dead.dead_letter_topic_id, source.target_partition) ON CONFLICT DO NOTHING;
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox (transaction_id, topic_id, partition_id, binary_key, value, headers)
+    SELECT transaction_key, dead.dead_letter_topic_id, source.target_partition, $2, $3, coalesce($4, '[]') || jsonb_agg(
+               jsonb_build_object('key', '__dlq.errors.' || h.name, 'v', translate(encode(convert_to(h.content, 'UTF8'), 'base64'), E'\n', '')))
+      FROM (VALUES ('topic', source.topic_name), ('partition', source.partition_id::text), ('offset', (dead.seq - 1)::text),
+                   ('group', source.consumer_group), ('delivery.count', dead.delivery_count::text), ('message', dead.reason)) h(name, content);
+END
+$$;
+
+-- step: the dead-letter topic of a group
+-- NULL if the group has none. A topic that cannot be used is a warning: the record is still listed in kafka_queue_dead.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_dead_letter_topic(queue __SCHEMA__.__PREFIX___kafka_queue, name text, required_prefix text)
+RETURNS bigint
+LANGUAGE plpgsql STABLE STRICT AS $$
+DECLARE
+    target  record;
+    problem text;
+BEGIN
+    SELECT t.id, lower(t.kafka_config->>'errors.deadletterqueue.group.enable') = 'true' AS is_enabled INTO target
+      FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = name AND t.kafka_deleted_at IS NULL;
+    problem := CASE WHEN NOT FOUND THEN 'it does not exist'
+        WHEN NOT starts_with(name, required_prefix) THEN format('its name does not start with "%s"', required_prefix)
+        WHEN starts_with(name, '__') THEN 'its name starts with two underscores'
+        WHEN target.is_enabled IS NOT TRUE THEN 'its errors.deadletterqueue.group.enable is not true' END;
+    IF problem IS NULL THEN
+        RETURN target.id;
+    END IF;
+    RAISE WARNING 'group "%" cannot write a dead letter to topic "%": %', queue.consumer_group, name, problem
+        USING HINT = 'The record is listed in __PREFIX___dead_records and can be redriven while its topic retains it.';
+    RETURN NULL;
+END
+$$;
+
+-- step: making settled records dead
+-- A dead letter with a copy of a record that SQL cannot decode is left to a gateway (is_pending).
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_make_dead(delivery __SCHEMA__.__PREFIX___kafka_queue_delivery, seqs int8multirange, reason text)
+RETURNS void
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    queue    __SCHEMA__.__PREFIX___kafka_queue;
+    settings record;
+    dead     __SCHEMA__.__PREFIX___kafka_queue_dead;
+    copied   record;
+    target   bigint;
+    pending  int8multirange := '{}';
+BEGIN
+    SELECT * INTO queue FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = delivery.queue_id;
+    settings := __SCHEMA__.__PREFIX___kafka_queue_settings(queue.consumer_group);
+    target := __SCHEMA__.__PREFIX___kafka_queue_dead_letter_topic(queue, settings.dead_letter_topic, settings.dead_letter_prefix);
+    IF target IS NOT NULL AND settings.copies_records THEN
+        SELECT coalesce(range_agg(r * int8range(m.seq + 1 - m.batch_records, m.seq + 1)), '{}') INTO pending
+          FROM unnest(seqs) r, __SCHEMA__.__PREFIX___kafka_queue_rows(queue.topic_id, queue.partition_id, r) m
+         WHERE CASE WHEN m.flags & 16 <> 0 THEN get_byte(substr(m.payload, 23, 1), 0) & 7 > 0 END;
+        -- A damaged record must not make the expiry fail, which would stop the queue.
+        SELECT pending + coalesce(range_agg(int8range(m.seq, m.seq + 1)), '{}') INTO pending
+          FROM unnest(seqs) r, __SCHEMA__.__PREFIX___kafka_queue_rows(queue.topic_id, queue.partition_id, r) m
+         WHERE CASE WHEN m.flags & 18 = 0 AND m.compression <> 0 THEN m.compression <> 1 OR __SCHEMA__.__PREFIX___kafka_snappy_decompress(m.payload) IS NULL END;
+    END IF;
+    FOR dead IN
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_dead (queue_id, seq, dead_at, dead_letter_topic_id, delivery_count, priority, is_pending, reason)
+        SELECT queue.id, s.seq, clock_timestamp(), target, delivery.delivery_count, delivery.priority, pending @> s.seq, $3
+          FROM __SCHEMA__.__PREFIX___kafka_queue_seqs(seqs) s
+        ON CONFLICT (queue_id, seq) DO UPDATE
+           SET dead_at = excluded.dead_at, dead_letter_topic_id = excluded.dead_letter_topic_id,
+               delivery_count = excluded.delivery_count, is_pending = excluded.is_pending, reason = excluded.reason
+        RETURNING *
+    LOOP
+        CONTINUE WHEN target IS NULL OR dead.is_pending;
+        SELECT * INTO copied FROM __SCHEMA__.__PREFIX___kafka_queue_records(queue.topic_id, queue.partition_id, int8multirange(int8range(dead.seq, dead.seq + 1)))
+         WHERE settings.copies_records;
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_send_dead_letter(dead, copied.key, copied.value, copied.headers);
+    END LOOP;
+END
+$$;
+
+-- step: a gateway completes a pending dead letter
+-- Does nothing if another gateway has written it.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_complete_dead_letter(queue_id bigint, seq bigint, key bytea, value bytea, headers jsonb)
+RETURNS void
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+DECLARE
+    dead __SCHEMA__.__PREFIX___kafka_queue_dead;
+BEGIN
+    UPDATE __SCHEMA__.__PREFIX___kafka_queue_dead d SET is_pending = false WHERE d.queue_id = $1 AND d.seq = $2 AND d.is_pending RETURNING * INTO dead;
+    IF FOUND THEN
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_send_dead_letter(dead, key, value, headers);
+    END IF;
+END
+$$;

@@ -1,0 +1,119 @@
+-- Passes a queue to pgQueue workers and back, through their offset and lease tables (queues.md section 6).
+
+-- step: importing the leases of pgQueue workers
+-- Returns the cursors. Each ends at the last record of its priority that has a lease, and the unacknowledged records up to
+-- there become waiting records.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_import_leases(queue __SCHEMA__.__PREFIX___kafka_queue, committed bigint)
+RETURNS bigint[]
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    last_id CONSTANT bigint := (SELECT max(l.message_id + 0) FROM __SCHEMA__.__PREFIX___message_group_lease l WHERE l.consumer_group = queue.consumer_group);
+    end_seq bigint;
+    cursors bigint[];
+BEGIN
+    IF last_id IS NULL THEN
+        RETURN array_fill(committed, ARRAY[10]);
+    END IF;
+    -- Converting a batch gives its records new IDs, so only a row that was inserted after every leased one ends the search.
+    SELECT m.enqueue_seq INTO end_seq FROM __SCHEMA__.__PREFIX___message m
+     WHERE m.topic_id = queue.topic_id AND m.partition_id = queue.partition_id AND m.enqueue_seq > committed AND m.id + 0 > last_id
+       AND m.enqueued_at > (SELECT max(l.message_enqueued_at) FROM __SCHEMA__.__PREFIX___message_group_lease l WHERE l.consumer_group = queue.consumer_group)
+     ORDER BY m.enqueue_seq LIMIT 1;
+    WITH messages AS MATERIALIZED (
+        SELECT greatest(committed, m.enqueue_seq - __SCHEMA__.__PREFIX___kafka_row_records(m.kafka_flags, m.kafka_batch_records)) + 1 AS first_seq,
+               m.enqueue_seq AS seq, CASE WHEN m.priority < 0 THEN 5 ELSE m.priority END AS priority, l.lock_owner,
+               greatest(l.locked_until, m.kafka_deliver_at, now()) AS due_at
+          FROM __SCHEMA__.__PREFIX___message m
+          LEFT JOIN LATERAL (SELECT * FROM __SCHEMA__.__PREFIX___message_group_lease l
+                              WHERE l.message_id = m.id AND l.message_enqueued_at = m.enqueued_at AND l.consumer_group = queue.consumer_group
+                              LIMIT 1) l ON true
+         WHERE m.topic_id = queue.topic_id AND m.partition_id = queue.partition_id AND m.enqueue_seq > committed
+           AND m.enqueue_seq < coalesce(end_seq, 9223372036854775807) AND (m.priority + 0 >= 0 OR m.kafka_flags & 16 <> 0)
+    ), leased AS MATERIALIZED (
+        SELECT ARRAY(SELECT coalesce((SELECT max(m.seq) FROM messages m WHERE m.priority = p AND m.lock_owner IS NOT NULL), committed)
+                       FROM generate_series(0, 9) p) AS last_seqs
+    ), inserted AS (
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_waiting (queue_id, first_seq, due_at, delivery_count, priority, is_imported, seqs)
+        SELECT queue.id, m.first_seq, m.due_at, 0, m.priority, m.lock_owner IS NOT NULL, int8multirange(int8range(m.first_seq, m.seq + 1))
+          FROM leased, messages m WHERE m.seq <= leased.last_seqs[m.priority + 1] AND m.lock_owner IS DISTINCT FROM '__acked__'
+    )
+    SELECT leased.last_seqs INTO cursors FROM leased;
+    RETURN cursors;
+END
+$$;
+
+-- step: whether a pgQueue worker has acknowledged a record
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_is_acked(queue __SCHEMA__.__PREFIX___kafka_queue, seq bigint)
+RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    RETURN (SELECT (SELECT l.lock_owner = '__acked__' FROM __SCHEMA__.__PREFIX___message_group_lease l
+                     WHERE l.message_id = m.id AND l.message_enqueued_at = m.enqueued_at AND l.consumer_group = queue.consumer_group)
+              FROM __SCHEMA__.__PREFIX___message m WHERE m.topic_id = queue.topic_id AND m.partition_id = queue.partition_id AND m.enqueue_seq = seq
+             ORDER BY m.enqueue_seq LIMIT 1) IS TRUE;
+END
+$$;
+
+-- step: handing a queue over
+-- Does nothing while records are in flight. The caller holds the queue's lock.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_hand_over(queue __SCHEMA__.__PREFIX___kafka_queue)
+RETURNS void
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    state   __SCHEMA__.__PREFIX___kafka_queue_state := __SCHEMA__.__PREFIX___kafka_queue_open(queue.consumer_group, queue.topic_id, queue.partition_id);
+    waiting int8multirange;
+BEGIN
+    SELECT c.deliveries INTO state.deliveries FROM __SCHEMA__.__PREFIX___kafka_queue_collect(queue.id, state.deliveries) c;
+    state := __SCHEMA__.__PREFIX___kafka_queue_publish(queue, state);
+    IF state.deliveries = '{}' AND state.published_seq = (SELECT __SCHEMA__.__PREFIX___kafka_queue_finished_seq(queue, state)) THEN
+        SELECT coalesce(range_agg(r), '{}') INTO waiting FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w, unnest(w.seqs) r WHERE w.queue_id = queue.id;
+        INSERT INTO __SCHEMA__.__PREFIX___message_group_lease (message_id, message_enqueued_at, consumer_group, lock_owner, locked_until)
+        SELECT m.id, m.enqueued_at, queue.consumer_group, '__acked__', 'epoch' FROM __SCHEMA__.__PREFIX___message m
+         WHERE m.topic_id = queue.topic_id AND m.partition_id = queue.partition_id AND m.enqueue_seq > state.published_seq
+           AND m.enqueue_seq <= (SELECT max(c) FROM unnest(state.cursors) c)
+           AND m.enqueue_seq <= state.cursors[m.priority + 1] AND NOT waiting @> m.enqueue_seq
+        ON CONFLICT (message_id, message_enqueued_at, consumer_group) DO UPDATE
+           SET lock_owner = excluded.lock_owner, locked_until = excluded.locked_until;
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_clear(queue.id);
+        state.is_handed_over := true;
+        state.is_dirty := false;
+    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_queue_save(state);
+END
+$$;
+
+-- step: whether a pgQueue worker may lease a record
+-- Hands an idle queue over, and still denies this lease, which the worker chose before it could see the result.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_admits_worker(grp text, topic bigint, partition int, seq bigint)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+DECLARE
+    lock_key CONSTANT bigint := __SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, partition);
+    queue    __SCHEMA__.__PREFIX___kafka_queue;
+    state    __SCHEMA__.__PREFIX___kafka_queue_state;
+BEGIN
+    IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_group g WHERE g.group_id = grp AND g.has_members AND g.protocol_type = 'share')
+        -- Held until the worker commits, so that an acquisition sees its leases.
+        OR NOT pg_try_advisory_xact_lock_shared(lock_key) THEN
+        RETURN false;
+    END IF;
+    SELECT * INTO queue FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = partition;
+    SELECT * INTO state FROM __SCHEMA__.__PREFIX___kafka_queue_current(queue.id);
+    IF state.is_handed_over IS NOT FALSE THEN
+        RETURN NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___consumer_offset o
+                            WHERE o.consumer_group = grp AND o.topic_id = topic AND o.partition_id = partition AND o.offset_value >= seq);
+    ELSIF state.last_delivery < (date_part('epoch', clock_timestamp()) - 3) * 1e6 AND pg_try_advisory_xact_lock(lock_key) THEN
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_hand_over(queue);
+    END IF;
+    RETURN false;
+END
+$$;

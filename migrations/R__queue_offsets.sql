@@ -1,0 +1,347 @@
+-- Connects queues to consumer_offset and consumer_registration (queues.md section 6).
+
+-- step: a random queue ID
+-- Receipts contain it, so they match nothing after a queue has been deleted and created again.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_new_id()
+RETURNS bigint
+LANGUAGE sql VOLATILE AS $$
+    SELECT ('x' || substr(md5(gen_random_uuid()::text), 1, 15))::bit(60)::bigint
+$$;
+
+-- step: recording that a group uses a topic
+-- Also renews its registration once a minute. Skips whatever another transaction is writing.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_register(grp text, topic bigint)
+RETURNS void
+LANGUAGE plpgsql VOLATILE
+SET lock_timeout = '10ms'
+AS $$
+BEGIN
+    IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = -1)
+        AND EXISTS (SELECT FROM __SCHEMA__.__PREFIX___consumer_registration r WHERE r.consumer_group = grp AND r.topic_id = topic
+                       AND r.kafka_heartbeat_at >= r.last_heartbeat_at AND r.last_heartbeat_at > clock_timestamp() - interval '1 minute')
+        OR NOT pg_try_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, -1)) THEN
+        RETURN;
+    END IF;
+    BEGIN
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_queue VALUES (__SCHEMA__.__PREFIX___kafka_queue_new_id(), grp, topic, -1) ON CONFLICT DO NOTHING;
+        INSERT INTO __SCHEMA__.__PREFIX___consumer_registration (consumer_group, topic_id, kafka_heartbeat_at) VALUES (grp, topic, now())
+        ON CONFLICT (consumer_group, topic_id) DO UPDATE SET last_heartbeat_at = now(), kafka_heartbeat_at = now();
+    EXCEPTION WHEN lock_not_available OR serialization_failure THEN
+        NULL;
+    END;
+END
+$$;
+
+-- step: copying the start offset to consumer_offset
+-- Returns the state to save. An offset that another program has locked or changed is left for the next acquisition.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_publish(queue __SCHEMA__.__PREFIX___kafka_queue, state __SCHEMA__.__PREFIX___kafka_queue_state)
+RETURNS __SCHEMA__.__PREFIX___kafka_queue_state
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    finished bigint;
+    stored   record;
+BEGIN
+    SELECT __SCHEMA__.__PREFIX___kafka_queue_finished_seq(queue, state) INTO finished;
+    state.published_at := clock_timestamp();
+    SELECT o.id, o.offset_value INTO stored FROM __SCHEMA__.__PREFIX___consumer_offset o
+     WHERE o.consumer_group = queue.consumer_group AND o.topic_id = queue.topic_id AND o.partition_id = queue.partition_id;
+    IF NOT FOUND THEN
+        INSERT INTO __SCHEMA__.__PREFIX___consumer_offset (consumer_group, topic_id, partition_id, offset_value)
+        VALUES (queue.consumer_group, queue.topic_id, queue.partition_id, finished) ON CONFLICT DO NOTHING;
+    ELSIF stored.offset_value <> finished THEN
+        -- Without Kafka's columns, the row does not expire as a committed offset would.
+        UPDATE __SCHEMA__.__PREFIX___consumer_offset o SET offset_value = finished, kafka_offset = NULL
+         WHERE o.id = (SELECT l.id FROM __SCHEMA__.__PREFIX___consumer_offset l
+                        WHERE l.id = stored.id AND l.offset_value = state.published_seq FOR NO KEY UPDATE SKIP LOCKED);
+    END IF;
+    IF FOUND THEN
+        state.published_seq := finished;
+    END IF;
+    RETURN state;
+END
+$$;
+
+-- step: opening a queue
+-- Creates the queue, takes it back from pgQueue workers, or follows a change of its offset. The caller holds its lock.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_open(grp text, topic bigint, partition int)
+RETURNS __SCHEMA__.__PREFIX___kafka_queue_state
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    queue     __SCHEMA__.__PREFIX___kafka_queue;
+    state     __SCHEMA__.__PREFIX___kafka_queue_state;
+    committed bigint;
+BEGIN
+    SELECT * INTO queue FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = partition;
+    IF NOT FOUND THEN
+        -- ON CONFLICT turns a queue that an old snapshot cannot see into a serialization failure.
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_queue VALUES (__SCHEMA__.__PREFIX___kafka_queue_new_id(), grp, topic, partition) ON CONFLICT DO NOTHING RETURNING * INTO queue;
+    END IF;
+    SELECT * INTO state FROM __SCHEMA__.__PREFIX___kafka_queue_current(queue.id);
+    IF NOT FOUND THEN
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_state (queue_id, published_seq, is_handed_over, cursors) VALUES (queue.id, 0, true, '{}')
+        RETURNING * INTO state;
+    END IF;
+    SELECT o.offset_value INTO committed FROM __SCHEMA__.__PREFIX___consumer_offset o
+     WHERE o.consumer_group = grp AND o.topic_id = topic AND o.partition_id = partition;
+    IF state.is_handed_over OR committed < state.published_seq THEN
+        committed := coalesce(committed, state.published_seq);
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_clear(queue.id);
+        state.cursors := array_fill(committed, ARRAY[10]);
+        IF state.is_handed_over THEN
+            state.cursors := __SCHEMA__.__PREFIX___kafka_queue_import_leases(queue, committed);
+        END IF;
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_dead d
+         WHERE d.queue_id = queue.id AND d.seq > committed
+           AND (d.seq > state.cursors[d.priority + 1]
+                OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = queue.id AND w.seqs @> d.seq));
+    ELSIF committed > state.published_seq THEN
+        state.cursors := ARRAY(SELECT greatest(c, committed) FROM unnest(state.cursors) c);
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_trim_waiting(queue.id, committed + 1);
+    ELSE
+        RETURN state;
+    END IF;
+    state.published_seq := committed;
+    state.is_handed_over := false;
+    state.is_dirty := true;
+    PERFORM __SCHEMA__.__PREFIX___kafka_queue_save(__SCHEMA__.__PREFIX___kafka_queue_publish(queue, state));
+    PERFORM __SCHEMA__.__PREFIX___kafka_queue_register(grp, topic);
+    RETURN (SELECT s FROM __SCHEMA__.__PREFIX___kafka_queue_current(queue.id) s);
+END
+$$;
+
+-- step: removing waiting records below an offset
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_trim_waiting(queue_id bigint, before_seq bigint)
+RETURNS void
+LANGUAGE sql VOLATILE AS $$
+    DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = $1 AND w.first_seq < $2 AND upper(w.seqs) <= $2;
+    UPDATE __SCHEMA__.__PREFIX___kafka_queue_waiting w
+       SET seqs = w.seqs * int8multirange(int8range($2, NULL)), first_seq = lower(w.seqs * int8multirange(int8range($2, NULL)))
+     WHERE w.queue_id = $1 AND w.first_seq < $2;
+$$;
+
+-- step: whether a group has a position in a topic
+-- Offsets that belong to no queue, a worker's registration and leases all show that other readers have used the group.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_is_started(grp text, topic bigint)
+RETURNS boolean
+LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+BEGIN
+    IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = -1) THEN
+        RETURN true;
+    END IF;
+    RETURN EXISTS (SELECT FROM __SCHEMA__.__PREFIX___consumer_offset o WHERE o.consumer_group = grp AND o.topic_id = topic AND NOT EXISTS (
+                   SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = o.partition_id))
+        OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___consumer_registration r WHERE r.consumer_group = grp AND r.topic_id = topic
+                      AND r.last_heartbeat_at > coalesce(r.kafka_heartbeat_at, '-infinity'))
+        OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___message_group_lease l, LATERAL (
+                          SELECT m.topic_id FROM __SCHEMA__.__PREFIX___message m WHERE m.id = l.message_id AND m.enqueued_at = l.message_enqueued_at LIMIT 1) m
+                    WHERE l.consumer_group = grp AND m.topic_id = topic);
+END
+$$;
+
+-- step: the first use of a topic by a share consumer
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_start(grp text, topic bigint, start_offsets bigint[])
+RETURNS void
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+BEGIN
+    PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, -1));
+    IF (SELECT __SCHEMA__.__PREFIX___kafka_queue_is_started(grp, topic)) THEN
+        RETURN;
+    END IF;
+    INSERT INTO __SCHEMA__.__PREFIX___consumer_offset (consumer_group, topic_id, partition_id, offset_value)
+    SELECT grp, topic, s.number - 1, s.start_offset FROM unnest(start_offsets) WITH ORDINALITY s(start_offset, number)
+    ON CONFLICT DO NOTHING;
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_queue VALUES (__SCHEMA__.__PREFIX___kafka_queue_new_id(), grp, topic, -1);
+    PERFORM __SCHEMA__.__PREFIX___kafka_queue_register(grp, topic);
+END
+$$;
+
+-- step: resetting the start offset of a partition
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_reset(grp text, topic bigint, partition int, start_offset bigint)
+RETURNS void
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+DECLARE
+    queue CONSTANT bigint := __SCHEMA__.__PREFIX___kafka_queue_new_id();
+    seq   CONSTANT bigint := greatest(start_offset, 0);
+BEGIN
+    PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, partition));
+    -- Acknowledgments of pgQueue workers would otherwise hide these records after a handover.
+    DELETE FROM __SCHEMA__.__PREFIX___message_group_lease l
+     WHERE l.consumer_group = grp AND (
+           SELECT m.topic_id = topic AND m.partition_id = partition AND m.enqueue_seq > seq FROM __SCHEMA__.__PREFIX___message m
+            WHERE m.id = l.message_id AND m.enqueued_at = l.message_enqueued_at LIMIT 1);
+    DELETE FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = partition;
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_queue VALUES (queue, grp, topic, partition);
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_state (queue_id, published_seq, cursors) VALUES (queue, seq, array_fill(seq, ARRAY[10]));
+    INSERT INTO __SCHEMA__.__PREFIX___consumer_offset (consumer_group, topic_id, partition_id, offset_value) VALUES (grp, topic, partition, seq)
+    ON CONFLICT (consumer_group, topic_id, partition_id) DO UPDATE SET offset_value = seq, kafka_offset = NULL;
+    UPDATE __SCHEMA__.__PREFIX___consumer_offset o SET offset_value = seq
+     WHERE o.consumer_group = grp AND o.topic_id = topic AND o.partition_id = partition AND o.offset_value <> seq;
+    INSERT INTO __SCHEMA__.__PREFIX___consumer_registration (consumer_group, topic_id, kafka_heartbeat_at) VALUES (grp, topic, now()) ON CONFLICT DO NOTHING;
+END
+$$;
+
+-- step: deleting the queues of a group
+-- Of one topic, or of all if topic is NULL. Returns the number of rows deleted from kafka_queue.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_delete(grp text, topic bigint)
+RETURNS bigint
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+DECLARE
+    topics  bigint[];
+    deleted bigint;
+BEGIN
+    WITH queues AS (DELETE FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = grp AND q.topic_id = coalesce(topic, q.topic_id) RETURNING q.topic_id)
+    SELECT array_agg(DISTINCT q.topic_id), count(*) INTO topics, deleted FROM queues q;
+    DELETE FROM __SCHEMA__.__PREFIX___message_group_lease l
+     WHERE deleted > 0 AND l.consumer_group = grp AND (
+           SELECT m.topic_id = ANY (topics) FROM __SCHEMA__.__PREFIX___message m WHERE m.id = l.message_id AND m.enqueued_at = l.message_enqueued_at LIMIT 1);
+    DELETE FROM __SCHEMA__.__PREFIX___consumer_offset o WHERE o.consumer_group = grp AND o.topic_id = ANY (topics);
+    DELETE FROM __SCHEMA__.__PREFIX___consumer_registration r
+     WHERE r.consumer_group = grp AND r.topic_id = ANY (topics) AND r.last_heartbeat_at = r.kafka_heartbeat_at;
+    RETURN deleted;
+END
+$$;
+
+-- step: the queues whose start offset may be out of date
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_unswept()
+RETURNS SETOF bigint
+LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+BEGIN
+    RETURN QUERY SELECT q.id FROM __SCHEMA__.__PREFIX___kafka_queue q, __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s WHERE q.partition_id >= 0 AND s.is_dirty;
+END
+$$;
+
+-- step: sweeping a queue
+-- Does what the next acquisition would do, for queues that have none.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_sweep(queue_id bigint)
+RETURNS void
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+DECLARE
+    queue __SCHEMA__.__PREFIX___kafka_queue;
+    saved __SCHEMA__.__PREFIX___kafka_queue_state;
+    state __SCHEMA__.__PREFIX___kafka_queue_state;
+BEGIN
+    SELECT * INTO queue FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = $1;
+    IF NOT FOUND OR NOT pg_try_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(queue.consumer_group, queue.topic_id, queue.partition_id)) THEN
+        RETURN;
+    ELSIF NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_current($1) s WHERE s.is_dirty AND NOT s.is_handed_over) THEN
+        RETURN;
+    END IF;
+    saved := __SCHEMA__.__PREFIX___kafka_queue_open(queue.consumer_group, queue.topic_id, queue.partition_id);
+    state := saved;
+    SELECT c.deliveries INTO state.deliveries FROM __SCHEMA__.__PREFIX___kafka_queue_collect($1, saved.deliveries) c;
+    PERFORM __SCHEMA__.__PREFIX___kafka_queue_trim_waiting($1, p.log_start_seq) FROM __SCHEMA__.__PREFIX___kafka_partition p
+      WHERE p.topic_id = queue.topic_id AND p.partition_id = queue.partition_id;
+    state := __SCHEMA__.__PREFIX___kafka_queue_publish(queue, state);
+    state.is_dirty := state.deliveries <> '{}' OR state.published_seq <> (SELECT __SCHEMA__.__PREFIX___kafka_queue_finished_seq(queue, state));
+    IF (state.deliveries, state.published_seq, state.is_dirty) <> (saved.deliveries, saved.published_seq, saved.is_dirty) THEN
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_save(state);
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_register(queue.consumer_group, queue.topic_id);
+    END IF;
+END
+$$;
+
+-- step: making dead records ready again
+-- Returns the seqs of those that are still in the log. Their delivery count restarts.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_requeue(queue_id bigint, seqs bigint[])
+RETURNS bigint[]
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+DECLARE
+    queue    __SCHEMA__.__PREFIX___kafka_queue;
+    state    __SCHEMA__.__PREFIX___kafka_queue_state;
+    requeued bigint[];
+BEGIN
+    SELECT * INTO queue FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = $1;
+    PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(queue.consumer_group, queue.topic_id, queue.partition_id));
+    IF NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = $1) THEN
+        RETURN '{}';
+    END IF;
+    state := __SCHEMA__.__PREFIX___kafka_queue_open(queue.consumer_group, queue.topic_id, queue.partition_id);
+    WITH retained AS MATERIALIZED (
+        SELECT s.seq FROM __SCHEMA__.__PREFIX___kafka_queue_bounds(queue.topic_id, queue.partition_id, false) b, unnest($2) s(seq)
+         WHERE s.seq >= b.start_seq
+           AND (SELECT count(*) FROM __SCHEMA__.__PREFIX___kafka_queue_rows(queue.topic_id, queue.partition_id, int8range(s.seq, s.seq + 1))) > 0
+    ), revived AS (
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_dead d
+         WHERE d.ctid = ANY (ARRAY(SELECT (SELECT e.ctid FROM __SCHEMA__.__PREFIX___kafka_queue_dead e WHERE e.queue_id = $1 AND e.seq = r.seq AND NOT e.is_pending)
+                                     FROM retained r))
+        RETURNING d.seq, d.priority
+    ), inserted AS (
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_waiting (queue_id, first_seq, due_at, delivery_count, priority, seqs)
+        SELECT $1, min(r.seq), now(), 0, r.priority, range_agg(int8range(r.seq, r.seq + 1)) FROM revived r GROUP BY r.priority, r.seq / 1024
+    )
+    SELECT coalesce(array_agg(r.seq), '{}') INTO requeued FROM revived r;
+    -- A handover marked dead records as acknowledged.
+    DELETE FROM __SCHEMA__.__PREFIX___message_group_lease l
+     WHERE l.consumer_group = queue.consumer_group AND (l.message_id, l.message_enqueued_at) IN (
+           SELECT m.id, m.enqueued_at FROM unnest(requeued) s(seq), LATERAL (
+                  SELECT m.id, m.enqueued_at FROM __SCHEMA__.__PREFIX___message m
+                   WHERE m.topic_id = queue.topic_id AND m.partition_id = queue.partition_id AND m.enqueue_seq = s.seq LIMIT 1) m)
+       AND EXISTS (SELECT FROM __SCHEMA__.__PREFIX___message_group_lease e WHERE e.consumer_group = queue.consumer_group);
+    state.is_dirty := true;
+    PERFORM __SCHEMA__.__PREFIX___kafka_queue_save(__SCHEMA__.__PREFIX___kafka_queue_publish(queue, state));
+    RETURN requeued;
+END
+$$;

@@ -1,0 +1,170 @@
+-- Decodes the records that SQL workers receive (queues.md section 1). A record that cannot be decoded is an error.
+
+-- step: decompressing a raw Snappy block
+-- Returns NULL for invalid input. Output collects in a small buffer first, because every append copies its target.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_snappy_decompress(block bytea)
+RETURNS bytea
+LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    -- Detoasted once, and padded so that a truncated element cannot be read past the end.
+    input    CONSTANT bytea := block || decode('0000000000', 'hex');
+    size     CONSTANT int := length(block);
+    place    int := 0;
+    expected bigint := 0;
+    flushed  bytea := '';
+    recent   bytea := '';
+    tag      int;
+    bytes    bigint;
+    distance bigint;
+    piece    bytea;
+BEGIN
+    LOOP
+        tag := get_byte(input, place);
+        expected := expected | ((tag & 127)::bigint << (7 * place));
+        place := place + 1;
+        EXIT WHEN tag < 128 OR place = 5;
+    END LOOP;
+    WHILE place < size LOOP
+        tag := get_byte(input, place);
+        bytes := (tag >> 2) + 1;
+        place := place + 1;
+        IF tag & 3 = 0 THEN
+            IF bytes > 60 THEN
+                bytes := 1;
+                FOR i IN 0 .. (tag >> 2) - 60 LOOP
+                    bytes := bytes + (get_byte(input, place)::bigint << (8 * i));
+                    place := place + 1;
+                END LOOP;
+            END IF;
+            IF place + bytes > size THEN
+                RETURN NULL;
+            END IF;
+            piece := substr(input, place + 1, bytes::int);
+            place := place + bytes;
+        ELSE
+            IF tag & 3 = 1 THEN
+                bytes := ((tag >> 2) & 7) + 4;
+                distance := (tag >> 5 << 8) + get_byte(input, place);
+                place := place + 1;
+            ELSE
+                distance := 0;
+                FOR i IN 0 .. CASE tag & 3 WHEN 2 THEN 1 ELSE 3 END LOOP
+                    distance := distance + (get_byte(input, place)::bigint << (8 * i));
+                    place := place + 1;
+                END LOOP;
+            END IF;
+            IF distance NOT BETWEEN 1 AND length(flushed) + length(recent) THEN
+                RETURN NULL;
+            ELSIF distance <= length(recent) THEN
+                piece := substr(recent, (length(recent) - distance + 1)::int, bytes::int);
+            ELSE
+                piece := substr(flushed, (length(flushed) + length(recent) - distance + 1)::int, bytes::int);
+                piece := piece || substr(recent, 1, (bytes - length(piece))::int);
+            END IF;
+            -- A copy that overlaps its own output repeats.
+            WHILE length(piece) < bytes LOOP
+                piece := substr(piece || piece, 1, bytes::int);
+            END LOOP;
+        END IF;
+        recent := recent || piece;
+        IF length(recent) > 2048 + length(flushed) / 256 THEN
+            flushed := flushed || recent;
+            recent := '';
+        END IF;
+    END LOOP;
+    RETURN CASE WHEN place = size AND length(flushed) + length(recent) = expected THEN flushed || recent END;
+END
+$$;
+
+-- step: the value of a compressed record row
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_decompress(payload bytea, compression smallint, topic_id bigint, partition_id int, seq bigint)
+RETURNS bytea
+LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    value CONSTANT bytea := CASE WHEN compression = 1 THEN __SCHEMA__.__PREFIX___kafka_snappy_decompress(payload) END;
+BEGIN
+    IF value IS NULL THEN
+        RAISE EXCEPTION 'cannot decode the record at offset % of partition % of topic "%": %', seq - 1, partition_id,
+            (SELECT t.topic_name FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = $3),
+            CASE compression WHEN 1 THEN 'its payload is not a valid Snappy block'
+                ELSE format('payload_compression %s is unknown', compression) END
+            USING ERRCODE = 'feature_not_supported', HINT = 'Correct or delete the row in __PREFIX___message.';
+    END IF;
+    RETURN value;
+END
+$$;
+
+-- step: part of a batch row
+-- Cuts the records with the given seqs out of the batch, so that only those are decoded. last_seq is the row's enqueue_seq.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_slice_batch(payload bytea, topic_id bigint, partition_id int, last_seq bigint, seqs int8range)
+RETURNS bytea
+LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    batch     CONSTANT bytea := payload || ''::bytea;
+    first_seq CONSTANT bigint := last_seq + 1 - ('x' || encode(substr(batch, 58, 4), 'hex'))::bit(32)::int;
+    wanted    CONSTANT int8range := seqs * int8range(first_seq, last_seq + 1);
+    codec     CONSTANT text := (ARRAY['gzip', 'snappy', 'lz4', 'zstd'])[get_byte(batch, 22) & 7];
+    topic     text;
+    place     int := 61;
+    start     int;
+    size      record;
+BEGIN
+    IF get_byte(batch, 22) & 7 > 0 THEN
+        SELECT t.topic_name INTO topic FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = $2;
+        RAISE EXCEPTION 'cannot decode the record at offset % of partition % of topic "%": it is in a batch compressed with %; '
+            'convert the topic to the rows format', lower(wanted) - 1, partition_id, topic, codec
+            USING ERRCODE = 'feature_not_supported', HINT = format(
+                'Run "pgqueue-gateway convert %s --to rows", or read it with a Kafka client. No record was skipped.', topic);
+    END IF;
+    FOR seq IN 0 .. upper(wanted) - first_seq - 1 LOOP
+        IF first_seq + seq = lower(wanted) THEN
+            start := place;
+        END IF;
+        size := __SCHEMA__.__PREFIX___kafka_varint(batch, place);
+        place := size."position" + size.number;
+    END LOOP;
+    RETURN substr(batch, 1, 57) || int4send((upper(wanted) - lower(wanted))::int) || substr(batch, start + 1, place - start);
+END
+$$;
+
+-- step: the rows that contain a range of records
+-- n records are in at most n rows. The last batch row can end after the range, so the scan has no upper bound.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_rows(topic_id bigint, partition_id int, seqs int8range)
+RETURNS TABLE (seq bigint, flags int, "timestamp" bigint, routing_key text, kafka_key bytea, payload bytea, compression smallint,
+    headers jsonb, batch_records int)
+LANGUAGE sql STABLE AS $$
+    SELECT m.enqueue_seq, coalesce(m.kafka_flags, 0), coalesce(m.kafka_timestamp, floor(extract(epoch FROM m.enqueued_at) * 1000)::bigint),
+           m.routing_key, m.kafka_key, m.payload, m.payload_compression, m.headers, m.kafka_batch_records
+      FROM (SELECT * FROM __SCHEMA__.__PREFIX___message m
+             WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq >= lower($3)
+             ORDER BY m.enqueue_seq LIMIT upper($3) - lower($3)) m
+     WHERE m.enqueue_seq - __SCHEMA__.__PREFIX___kafka_row_records(m.kafka_flags, m.kafka_batch_records) < upper($3) - 1
+       AND (m.priority >= 0 OR m.kafka_flags & 16 <> 0)
+$$;
+
+-- step: decoded records, in offset order
+-- A single SELECT without SET, so that PostgreSQL inlines it.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_records(topic_id bigint, partition_id int, seqs int8multirange)
+RETURNS TABLE (seq bigint, "timestamp" bigint, key bytea, value bytea, headers jsonb)
+LANGUAGE sql STABLE AS $$
+    SELECT decoded.*
+      FROM (SELECT unnest($3) AS seqs) r
+     CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_queue_rows($1, $2, r.seqs) m
+     CROSS JOIN LATERAL (
+           SELECT m.seq, m."timestamp",
+                  CASE m.flags & 5 WHEN 0 THEN convert_to(m.routing_key, 'UTF8') WHEN 4 THEN m.kafka_key END,
+                  CASE WHEN m.flags & 2 <> 0 THEN NULL WHEN m.compression = 0 THEN m.payload
+                       ELSE __SCHEMA__.__PREFIX___kafka_queue_decompress(m.payload, m.compression, $1, $2, m.seq) END,
+                  m.headers
+            WHERE m.flags & 16 = 0
+           UNION ALL
+           SELECT m.seq + 1 - m.batch_records + b.delta, b."timestamp", b.key, b.value, b.headers
+             FROM __SCHEMA__.__PREFIX___kafka_batch_records(__SCHEMA__.__PREFIX___kafka_queue_slice_batch(m.payload, $1, $2, m.seq, r.seqs)) b
+            WHERE m.flags & 16 <> 0) decoded
+$$;

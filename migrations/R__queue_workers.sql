@@ -1,0 +1,219 @@
+-- The functions of SQL workers (docs/sql.md). Each runs with its owner's privileges, so a role needs only its own grant.
+
+-- step: validating the arguments of receive and consume
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_check_reader(consumer_group text, topic text, topic_exists boolean, max_records int)
+RETURNS void
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    IF coalesce(consumer_group, '') = '' OR octet_length(consumer_group) > 2000 THEN
+        RAISE EXCEPTION 'consumer_group must have 1 to 2000 bytes' USING ERRCODE = 'invalid_parameter_value';
+    ELSIF NOT topic_exists THEN
+        RAISE EXCEPTION 'topic "%" does not exist', topic USING ERRCODE = 'undefined_object',
+            HINT = 'Create it with __PREFIX___create_topic.';
+    ELSIF max_records > 0 IS NOT TRUE THEN
+        RAISE EXCEPTION 'max_records must be at least 1, not %', coalesce(max_records::text, 'NULL') USING ERRCODE = 'invalid_parameter_value';
+    END IF;
+END
+$$;
+
+-- step: validating an interval
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_check_interval(name text, value interval, minimum interval)
+RETURNS void
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    IF value BETWEEN minimum AND interval '100 years' IS NOT TRUE THEN
+        RAISE EXCEPTION '% must be % and at most 100 years, not %', name, CASE minimum WHEN '0' THEN 'zero or positive' ELSE 'positive' END,
+            coalesce(value::text, 'NULL') USING ERRCODE = 'invalid_parameter_value';
+    END IF;
+END
+$$;
+
+-- step: receive
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___receive(
+    consumer_group text, topic text, max_records int DEFAULT 1, visibility_timeout interval DEFAULT '30 seconds')
+RETURNS TABLE (receipt text, "partition" int, "offset" bigint, key bytea, value bytea, headers jsonb, priority int, delivery_count int)
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+DECLARE
+    source   record;
+    delivery record;
+BEGIN
+    SELECT t AS topic, p.partitions, __SCHEMA__.__PREFIX___kafka_queue_has_priorities(t, p.partitions) AS has_priorities,
+           EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = $1 AND q.topic_id = t.id AND q.partition_id = -1) AS is_registered
+      INTO source
+      FROM __SCHEMA__.__PREFIX___topic t, LATERAL (SELECT ARRAY(SELECT generate_series(0, t.partition_count - 1)) AS partitions OFFSET 0) p
+     WHERE t.topic_name = $2 AND t.kafka_deleted_at IS NULL;
+    IF (source.is_registered AND max_records > 0 AND visibility_timeout > '0' AND visibility_timeout <= '100 years') IS NOT TRUE THEN
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_reader(consumer_group, topic, FOUND, max_records);
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_interval('visibility_timeout', visibility_timeout, '1 microsecond');
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_register(consumer_group, (source.topic).id);
+    END IF;
+    FOR delivery IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_acquire(consumer_group, source.topic, source.has_priorities, source.partitions,
+        max_records, 9223372036854775807, visibility_timeout, NULL, NULL, true, false)
+    LOOP
+        RETURN QUERY
+        SELECT delivery.receipt_prefix || r.seq, delivery.partition_id, r.seq - 1, r.key, r.value, r.headers, delivery.priority,
+               delivery.delivery_count
+          FROM __SCHEMA__.__PREFIX___kafka_queue_records((source.topic).id, delivery.partition_id, delivery.seqs) r;
+    END LOOP;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___receive FROM PUBLIC;
+
+-- step: parsing receipts
+-- One row per delivery, in a fixed order so that concurrent calls cannot deadlock. Some drivers send an array as text.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt anycompatible)
+RETURNS TABLE (queue_id bigint, delivery_id bigint, location tid, seqs int8multirange)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    receipts text[];
+    prefix   text;
+BEGIN
+    IF pg_typeof(receipt) = 'text[]'::regtype THEN
+        receipts := receipt;
+    ELSIF starts_with(receipt::text, '{') THEN
+        receipts := receipt::text;
+    ELSE
+        receipts := ARRAY[receipt::text];
+    END IF;
+    FOR prefix, seqs IN
+        SELECT split_part(r.receipt, ':', 1) COLLATE "C", CASE WHEN count(r.seq) = count(*) THEN range_agg(int8range(r.seq, r.seq + 1)) END
+          FROM (SELECT r.receipt, CASE WHEN rtrim(r.digits, '0123456789') = '' AND octet_length(r.digits) BETWEEN 1 AND 18
+                                       THEN r.digits::bigint END AS seq
+                  FROM (SELECT r.receipt, split_part(r.receipt, ':', 2) AS digits FROM (SELECT unnest(receipts) AS receipt) r OFFSET 0) r
+                OFFSET 0) r
+         GROUP BY 1 ORDER BY 1
+    LOOP
+        IF seqs IS NULL OR prefix !~ '^[0-9a-f]{1,15}[.][0-9a-f]{1,15}[.][0-9]{1,9}[.][0-9]{1,4}$' THEN
+            RAISE EXCEPTION 'invalid receipt %', coalesce('"' || left(prefix, 100) || '"', 'NULL') USING ERRCODE = 'invalid_parameter_value',
+                HINT = 'Pass the receipt column that __PREFIX___receive returned, or an array of such values.';
+        END IF;
+        queue_id := ('x' || lpad(split_part(prefix, '.', 1), 16, '0'))::bit(64)::bigint;
+        delivery_id := ('x' || lpad(split_part(prefix, '.', 2), 16, '0'))::bit(64)::bigint;
+        location := ('(' || split_part(prefix, '.', 3) || ',' || split_part(prefix, '.', 4) || ')')::tid;
+        RETURN NEXT;
+    END LOOP;
+END
+$$;
+
+-- step: ack
+-- anycompatible accepts text and text[] in one function, so that GRANT needs no argument list.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___ack(receipt anycompatible)
+RETURNS int
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+DECLARE
+    parsed   record;
+    delivery __SCHEMA__.__PREFIX___kafka_queue_delivery;
+    records  int := 0;
+BEGIN
+    FOR parsed IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt) LOOP
+        delivery := __SCHEMA__.__PREFIX___kafka_queue_settle(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs);
+        records := records + __SCHEMA__.__PREFIX___kafka_queue_size(parsed.seqs);
+    END LOOP;
+    RETURN records;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___ack FROM PUBLIC;
+
+-- step: nack
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___nack(receipt anycompatible, delay interval DEFAULT NULL)
+RETURNS int
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+DECLARE
+    parsed  record;
+    records int := 0;
+BEGIN
+    PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_interval('delay', coalesce(delay, '0'), '0');
+    FOR parsed IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt) LOOP
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_release(__SCHEMA__.__PREFIX___kafka_queue_settle(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs), parsed.seqs, delay);
+        records := records + __SCHEMA__.__PREFIX___kafka_queue_size(parsed.seqs);
+    END LOOP;
+    RETURN records;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___nack FROM PUBLIC;
+
+-- step: reject
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___reject(receipt anycompatible, reason text DEFAULT NULL)
+RETURNS int
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+DECLARE
+    parsed  record;
+    records int := 0;
+BEGIN
+    FOR parsed IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt) LOOP
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_make_dead(__SCHEMA__.__PREFIX___kafka_queue_settle(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs), parsed.seqs,
+            coalesce(left(reason, 10000), 'The worker rejected the record.'));
+        records := records + __SCHEMA__.__PREFIX___kafka_queue_size(parsed.seqs);
+    END LOOP;
+    RETURN records;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___reject FROM PUBLIC;
+
+-- step: extend
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___extend(receipt anycompatible, visibility_timeout interval)
+RETURNS int
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+DECLARE
+    parsed  record;
+    records int := 0;
+BEGIN
+    PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_interval('visibility_timeout', visibility_timeout, '1 microsecond');
+    FOR parsed IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt) LOOP
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_extend(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs, clock_timestamp() + visibility_timeout);
+        records := records + __SCHEMA__.__PREFIX___kafka_queue_size(parsed.seqs);
+    END LOOP;
+    RETURN records;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___extend FROM PUBLIC;
