@@ -52,7 +52,8 @@ def print_results(found: Found) -> None:
 def print_statements(postgres: Postgres) -> None:
     rows = postgres.sql("postgres", r"""
         SELECT calls, plans, round(total_exec_time + total_plan_time), round(1000 * (total_exec_time + total_plan_time) / calls),
-               (shared_blks_hit + shared_blks_read) / calls, left(regexp_replace(replace(query, 'queue.metadata_queue_', ''), '[\s|]+', ' ', 'g'), 130)
+               (shared_blks_hit + shared_blks_read) / calls,
+               left(regexp_replace(replace(query, 'queue.metadata_queue_', ''), '[\s|]+', ' ', 'g'), 130)
           FROM pg_stat_statements WHERE calls >= 100 ORDER BY 3 DESC LIMIT 40""")
     print(table(["Calls", "Plans", "Total (ms)", "Mean (µs)", "Buffers per call", "Statement"], rows))
 

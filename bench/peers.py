@@ -21,6 +21,7 @@ class Server:
     """What a load needs of either: an address, and topics. Topics of one bench never share a name."""
 
     made = 0
+    bootstrap: str
 
     def topic(self, partitions, config=None):
         Server.made += 1

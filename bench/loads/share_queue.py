@@ -61,7 +61,8 @@ class ShareQueue(QueueLoad):
     def rows(self, found: Found) -> list[Row]:
         peak = max(value for lane in FORMATS for value in found.values(lane, "resident_mb"))
         return [
-            *(throughput_target(found, f"share consumers, {name}", lane, "kafka", limit, "Kafka") for lane, (name, limit) in FORMATS.items()),
+            *(throughput_target(found, f"share consumers, {name}", lane, "kafka", limit, "Kafka")
+              for lane, (name, limit) in FORMATS.items()),
             Row(load="share consumers: gateway memory", figure=f"< {RESIDENT_LIMIT_MB} MB resident", value=peak, unit="MB",
                 limit=RESIDENT_LIMIT_MB, at_least=False, behind=f"{PER_CALL} records per call, sampled every second"),
         ]
