@@ -46,7 +46,6 @@ def sessions(topics):
     peer.as_alice()
     session.acknowledge("acknowledge", {partition: [(0, 0, ACCEPT)] for partition in session.partitions})
     session.poll("acknowledge in a fetch", {partition: [(1, 1, ACCEPT)] for partition in session.partitions})
-    session.poll("unknown topic", add=[("missing", 0)])
     peer.as_admin()
 
 

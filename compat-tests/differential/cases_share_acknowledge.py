@@ -101,7 +101,8 @@ def case_share_delivery_limit(peer):
             deliveries.append(acquired)
             a.acknowledge(None, [(offset, offset, RELEASE) for offset in acquired])
         a.group.note("counts", {offset: [acquired[offset] for acquired in deliveries if offset in acquired] for offset in range(count)})
-        a.group.note("largest last attempt", max(len(acquired) for acquired in deliveries if max(deliveries[-1].values()) in acquired.values()))
+        limit = max(deliveries[-1].values())
+        a.group.note("largest last attempt", max(len(acquired) for acquired in deliveries if limit in acquired.values()))
 
 
 def case_share_lock_expiry(peer):

@@ -26,7 +26,8 @@ def case_share_describe(peer):
     ):
         for operations in (False, True):
             response = peer.call("ShareGroupDescribe", 1, {"GroupIds": ids, "IncludeAuthorizedOperations": operations})
-            peer.note(f"{label}, operations {operations}", sorted(map(stable.comparable, response["Groups"]), key=lambda group: group["GroupId"]))
+            described = sorted(map(stable.comparable, response["Groups"]), key=lambda group: group["GroupId"])
+            peer.note(f"{label}, operations {operations}", described)
 
 
 def case_share_list(peer):

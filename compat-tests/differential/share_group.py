@@ -111,7 +111,8 @@ class ShareGroup(Group):
     def alter_offsets(self, label, offsets, **fields):
         """`offsets` is {suffix: {partition: start offset}}."""
         topics = [
-            {"TopicName": self.topics.name(suffix), "Partitions": [{"PartitionIndex": index, "StartOffset": at} for index, at in starts.items()]}
+            {"TopicName": self.topics.name(suffix),
+             "Partitions": [{"PartitionIndex": index, "StartOffset": at} for index, at in starts.items()]}
             for suffix, starts in offsets.items()
         ]
         self.change_offsets(label and f"alter offsets {label}", "AlterShareGroupOffsets", {"Topics": topics, **fields})

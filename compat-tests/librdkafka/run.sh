@@ -5,6 +5,7 @@
 #   run.sh suite BOOTSTRAP   runs the tests of tests.allow, ends with "N passed, N failed"
 #   run.sh test BINARY       the same, on a `BINARY dev` that it starts
 #   run.sh settings BINARY   starts `BINARY dev` with other options, runs the tests of settings.allow, ends in the same way
+#   run.sh share BINARY|BOOTSTRAP [TEST...]   the share consumer tests of share.allow, or only these
 #   run.sh try BOOTSTRAP TEST...   runs only these, whether they are allowed or not
 #
 # With TEST_CONSUMER_GROUP_PROTOCOL=consumer, the tests use the consumer group protocol (KIP-848).
@@ -41,10 +42,10 @@ build() {
 
 case "${1:-}" in
   build) build ;;
-  suite | test | try | settings)
+  suite | test | try | settings | share)
     [[ $# -ge 2 ]]
     export KAFKA_PATH=$work/kafka PYTHONPATH=$here/.. PYTHONDONTWRITEBYTECODE=1
     exec "$here/suite.py" "$work" "$@"
     ;;
-  *) echo "usage: run.sh build | suite BOOTSTRAP | test BINARY | settings BINARY | try BOOTSTRAP TEST..." >&2; exit 2 ;;
+  *) echo "usage: run.sh build | suite BOOTSTRAP | test BINARY | settings BINARY | share BINARY | try BOOTSTRAP TEST..." >&2; exit 2 ;;
 esac

@@ -61,6 +61,12 @@ SETTINGS = {
 }
 #: For tests.allow. Test 0077 waits for compaction.
 DEFAULT = Setting(("--log-retention-check-interval-ms", "1000", "--aggressive-retention-floor-seconds", "0"))
+#: For share.allow. The tests skip themselves below Kafka 4.2, and expect the shorter locks that librdkafka's own clusters allow.
+SHARE = Setting(("--group-share-min-record-lock-duration-ms", "1000", *SETTINGS["cluster"].options),
+                variables={"TEST_KAFKA_VERSION": "4.2.0"})
+SHARE_SETTINGS = {"share": SHARE, "share-login": SETTINGS["login"]._replace(variables=SHARE.variables)}
+#: The share tests wait even more than the others.
+SHARE_AT_A_TIME = 16
 COLOURS = re.compile(r"\x1b\[[\d;]*m")
 #: A line of the summary at the end, which is lost where a test fails so that the program is aborted: name, state, seconds, why.
 RESULT = re.compile(r"^\| *(\d{4}_\w+) +\| +(\w+) \| +[\d.]+s +\| *(.*)$", re.MULTILINE)
@@ -77,10 +83,12 @@ def main():
     if verb == "settings":
         results = [result for name, setting in SETTINGS.items() for result in with_setting(name, setting, listed_for(name), work, where)]
         missing = 0
+    elif verb == "share":
+        results, missing = share_tests(tests, work, where), 0
     else:
         chosen = tests or listed("tests.allow")
         results = with_setting("default", DEFAULT, chosen, work, where) if verb == "test" else run(chosen, work, where, "default", DEFAULT)
-        lists = [HERE / file for file in ("tests.allow", "settings.allow", "FINDINGS.md")]
+        lists = [HERE / file for file in ("tests.allow", "settings.allow", "share.allow", "FINDINGS.md")]
         # A newer librdkafka may bring some.
         unknown = [] if tests else unnamed(numbers(work), *lists)
         for number in unknown:
@@ -97,8 +105,20 @@ def listed(file):
     return [line.removeprefix(f"{PROTOCOL} ") for line in allowed(HERE / file) if line.split()[0] not in {*PROTOCOLS} - {PROTOCOL}]
 
 
-def listed_for(setting):
-    return [line.removeprefix(f"{setting} ") for line in listed("settings.allow") if line.startswith(f"{setting} ")]
+def listed_for(setting, file="settings.allow"):
+    return [line.removeprefix(f"{setting} ") for line in listed(file) if line.startswith(f"{setting} ")]
+
+
+def share_tests(tests, work, where):
+    """The results of `tests`, or of share.allow. `where` is a gateway binary, or the address of a server without SASL."""
+    if not Path(where).is_file():
+        return run(tests or listed_for("share", "share.allow"), work, where, "share", SHARE)
+    if tests:
+        return with_setting("share", SHARE, tests, work, where)
+    with ThreadPoolExecutor() as pool:
+        runs = [pool.submit(with_setting, name, setting, listed_for(name, "share.allow"), work, where)
+                for name, setting in SHARE_SETTINGS.items()]
+        return [result for finished in runs for result in finished.result()]
 
 
 def with_setting(name, setting, tests, work, binary):
@@ -160,6 +180,7 @@ def with_tokens(setting):
 
 def run(tests, work, bootstrap, name, setting):
     """Whether each has passed; says it."""
+    concurrency = SHARE_AT_A_TIME if name in SHARE_SETTINGS else AT_A_TIME
     name = f"{PROTOCOL}-{name}"
     conf = work / f"{name}.conf"
     common = {"metadata.broker.list": bootstrap, "test.topic.random": "true", "test.timeout.multiplier": 3}
@@ -172,7 +193,7 @@ def run(tests, work, bootstrap, name, setting):
 
     alone = [test.removeprefix(ALONE) for test in tests if test.startswith(ALONE)]
     results = []
-    for tests, at_a_time in (([test for test in tests if not test.startswith(ALONE)], AT_A_TIME), (alone, 1)):
+    for tests, at_a_time in (([test for test in tests if not test.startswith(ALONE)], concurrency), (alone, 1)):
         with ThreadPoolExecutor(at_a_time) as pool:
             for test, why, seconds in pool.map(timed, tests):
                 print(f"{'FAIL' if why else 'ok  '}  {test} in {seconds:.0f} s{why and f': {why}'}", flush=True)

@@ -58,8 +58,10 @@ build() {
     cp -r "$here/kfake" "$work/kfake"
     module=$(go mod download -json "$kfake" | sed -n 's/^\t"Dir": "\(.*\)",$/\1/p')
     cp -r "$module/kafka_tests" "$work/kfake/"
+    cp "$module"/{helpers,share,share_heartbeat}_test.go "$work/kfake/"
     chmod -R u+w "$work/kfake"
     (cd "$work/kfake" && go test -buildvcs=false -c -o kfake.test ./kafka_tests)
+    (cd "$work/kfake" && go test -buildvcs=false -c -o "$work/kfake-share/kfake-share.test" .)
     echo "$kfake" >"$work/kfake.built"
   fi
   mkdir -p "$work/franz-go"

@@ -30,7 +30,14 @@ KFAKE_COMMON = ("--group-initial-rebalance-delay-ms", "0", "--group-consumer-hea
 KFAKE_OPTIONS = {
     "Test848SessionTimeout": ("--group-consumer-session-timeout-ms", "3000", "--group-consumer-min-session-timeout-ms", "3000"),
     "TestGroupMaxSizeClassic": ("--group-max-size", "1"),
+    "TestShareGroupMaxDeliveryCount": ("--group-share-delivery-count-limit", "2"),
+    "TestShareGroupAcquisitionLockExpiry": ("--group-share-record-lock-duration-ms", "1000",
+                                            "--group-share-min-record-lock-duration-ms", "1000"),
+    **dict.fromkeys(("TestShareGroupSessionTimeout", "TestShareGroupClientRejoinAfterFence"),
+                    ("--group-share-session-timeout-ms", "500", "--group-share-min-session-timeout-ms", "500")),
 }
+#: For the share group tests. The fake broker assigns partitions at once, so they do not wait for a heartbeat of 5 s.
+KFAKE_SHARE = ("--group-share-heartbeat-interval-ms", "100", "--group-share-min-heartbeat-interval-ms", "100")
 
 
 def kafka_go(binary, work):
@@ -80,20 +87,31 @@ def kafka_python(binary, work):
     yield from unlisted("kafka-python", results)
 
 
-def kfake(binary, work):
+def kfake(binary, work, suite="kfake", listed="tests.allow", common=KFAKE_COMMON):
     """One after the other: some share a topic. A server that is already running gets only the tests without KFAKE_OPTIONS."""
     by_options = {}
-    for test in allowed(HERE / "kfake/tests.allow"):
+    for test in allowed(HERE / "kfake" / listed):
         by_options.setdefault(KFAKE_OPTIONS.get(test, ()), []).append(test)
     for options, tests in by_options.items():
         if options and not binary.is_file():
             continue
-        name = f"kfake-{tests[0]}" if options else "kfake"
-        with server(binary, work / f"{name}.log", *KFAKE_COMMON, *options) as address:
-            yield from go_tests(work, "kfake", tests, {"KAFKA_SEEDS": address}, "-test.parallel", "1", name=name)
-    program = work / "kfake/kfake.test"
+        name = f"{suite}-{tests[0]}" if options else suite
+        with server(binary, work / f"{name}.log", *common, *options) as address:
+            yield from go_tests(work, suite, tests, {"KAFKA_SEEDS": address}, "-test.parallel", "1", name=name)
+    program = work / suite / f"{suite}.test"
     names = subprocess.run([program, "-test.list", "^Test"], check=True, capture_output=True, text=True).stdout.split()
-    yield from unlisted("kfake", names)
+    yield from unlisted("kfake", names, listed)
+
+
+def kfake_share(binary, work):
+    yield from kfake(binary, work, "kfake-share", "share.allow", KFAKE_SHARE)
+
+
+def franz_go_share(binary, work):
+    """TestShareGroupETL sends this many records through two groups; its default of 500,000 takes minutes."""
+    with server(binary, work / "franz-go-share.log") as address:
+        variables = {"KGO_SEEDS": address, "KGO_TEST_RF": "1", "KGO_TEST_RECORDS": "20000", "KGO_LOG_LEVEL": "none"}
+        yield from go_tests(work, "franz-go", allowed(HERE.parent / "franz-go/share.allow"), variables, name="franz-go-share")
 
 
 def franz_go(binary, work):
@@ -167,17 +185,19 @@ def output(work, suite, command, variables, name=None):
     return done.stdout, log
 
 
-def unlisted(suite, names):
+def unlisted(suite, names, listed="tests.allow"):
     """Tests that nobody has looked at: a newer client may bring some."""
-    for name in unnamed(names, HERE / suite / "tests.allow", HERE / suite / "FINDINGS.md"):
-        yield name, "in neither tests.allow nor FINDINGS.md"
+    for name in unnamed(names, HERE / suite / listed, HERE / suite / "FINDINGS.md"):
+        yield name, f"in neither {listed} nor FINDINGS.md"
 
 
 SUITES = {
     "kafka-go": kafka_go,
     "kafka-python": kafka_python,
     "kfake": kfake,
+    "kfake-share": kfake_share,
     "franz-go": franz_go,
+    "franz-go-share": franz_go_share,
     "sarama": sarama,
     "rdkafka": rdkafka,
     "rskafka": rskafka,

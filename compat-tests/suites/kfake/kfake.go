@@ -17,7 +17,8 @@ const patience = 20 * time.Second
 // Cluster is the server, and topics on it.
 type Cluster struct {
 	*proxy
-	admin *kadm.Client
+	client *kgo.Client
+	admin  *kadm.Client
 }
 
 // Opt is an option of a cluster; SeedTopics alone has an effect.
@@ -49,7 +50,7 @@ func NewCluster(opts ...Opt) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	cluster := &Cluster{admin: kadm.NewClient(client)}
+	cluster := &Cluster{client: client, admin: kadm.NewClient(client)}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	groups, err := cluster.admin.ListGroups(ctx)
@@ -107,8 +108,9 @@ type GroupCommit struct {
 
 // GroupMember is a member of a stable group.
 type GroupMember struct {
-	MemberID string
-	assigned int
+	MemberID         string
+	SubscribedTopics []string
+	assigned         int
 }
 
 // NumAssigned returns the number of partitions that the member owns.
@@ -118,6 +120,7 @@ func (m GroupMember) NumAssigned() int { return m.assigned }
 type GroupInfo struct {
 	Commits map[string]map[int32]GroupCommit
 	Members []GroupMember
+	Epoch   int32
 }
 
 // NumAssigned returns the number of partitions that all members own.
@@ -166,7 +169,7 @@ func (c *Cluster) describe(ctx context.Context, group string) (members []GroupMe
 		for _, member := range described[group].Members {
 			assigned := 0
 			member.Assignment.Each(func(string, int32) { assigned++ })
-			members = append(members, GroupMember{member.MemberID, assigned})
+			members = append(members, GroupMember{MemberID: member.MemberID, assigned: assigned})
 		}
 		return members, described[group].State == "Stable"
 	}
@@ -178,7 +181,7 @@ func (c *Cluster) describe(ctx context.Context, group string) (members []GroupMe
 				assigned += len(topic.Partitions)
 			}
 		}
-		members = append(members, GroupMember{member.MemberID, assigned})
+		members = append(members, GroupMember{MemberID: member.MemberID, assigned: assigned})
 	}
 	return members, err == nil && described[group].State == "Stable"
 }

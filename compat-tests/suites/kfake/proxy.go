@@ -14,7 +14,7 @@ import (
 )
 
 // A control sees a request before the server does. If it returns true, its response or error replaces the server's
-// response, and the control is removed.
+// response, and the control is removed unless it has called KeepControl.
 type control = func(kmsg.Request) (kmsg.Response, error, bool)
 
 // proxy forwards requests to a single broker, and advertises its own address in place of the broker's.
@@ -24,6 +24,7 @@ type proxy struct {
 
 	mutex    sync.Mutex
 	controls map[int16][]control
+	keep     bool
 }
 
 // Fault fails the first request that has one of Keys and that When accepts.
@@ -57,6 +58,9 @@ func (p *proxy) ControlKey(key int16, c control) {
 	defer p.mutex.Unlock()
 	p.controls[key] = append(p.controls[key], c)
 }
+
+// KeepControl keeps the running control after it has handled a request. Only a control may call it.
+func (p *proxy) KeepControl() { p.keep = true }
 
 // Fault returns when the fault has been injected, so that a test cannot finish without it. Only ConsumerGroupHeartbeat
 // is supported.
@@ -135,8 +139,11 @@ func (p *proxy) intercept(request kmsg.Request) (kmsg.Response, error, bool) {
 	defer p.mutex.Unlock()
 	controls := p.controls[request.Key()]
 	for i, c := range controls {
+		p.keep = false
 		if response, err, handled := c(request); handled {
-			p.controls[request.Key()] = slices.Delete(controls, i, i+1)
+			if !p.keep {
+				p.controls[request.Key()] = slices.Delete(controls, i, i+1)
+			}
 			return response, err, true
 		}
 	}
