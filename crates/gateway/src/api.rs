@@ -118,6 +118,7 @@ mod alter_client_quotas;
 mod alter_configs;
 mod alter_partition_reassignments;
 mod alter_replica_log_dirs;
+mod alter_share_group_offsets;
 mod alter_user_scram_credentials;
 pub(crate) mod api_versions;
 mod consumer_group_describe;
@@ -129,6 +130,7 @@ mod create_topics;
 mod delete_acls;
 mod delete_groups;
 mod delete_records;
+mod delete_share_group_offsets;
 mod delete_topics;
 mod describe_acls;
 mod describe_client_quotas;
@@ -139,6 +141,7 @@ mod describe_groups;
 mod describe_log_dirs;
 mod describe_producers;
 mod describe_quorum;
+mod describe_share_group_offsets;
 mod describe_topic_partitions;
 mod describe_transactions;
 mod describe_user_scram_credentials;
@@ -252,6 +255,9 @@ apis! {
     DescribeTopicPartitions: describe_topic_partitions, OnePhase, 0..=0, RequestTimedOut;
     ShareGroupHeartbeat: share_group_heartbeat, OnePhase, 1..=1, CoordinatorNotAvailable;
     ShareGroupDescribe: share_group_describe, OnePhase, 1..=1, CoordinatorNotAvailable;
+    DescribeShareGroupOffsets: describe_share_group_offsets, OnePhase, 0..=1, CoordinatorNotAvailable;
+    AlterShareGroupOffsets: alter_share_group_offsets, OnePhase, 0..=0, CoordinatorNotAvailable;
+    DeleteShareGroupOffsets: delete_share_group_offsets, OnePhase, 0..=0, CoordinatorNotAvailable;
 }
 
 /// Logs a failed request. What passes by itself is the database's story, told once by the readiness

@@ -31,6 +31,7 @@ mod offsets;
 mod partition_leases;
 mod save;
 mod share_groups;
+mod share_offsets;
 mod slot;
 mod slots;
 mod stuck;

@@ -1,4 +1,4 @@
-//! DeleteGroups: forgets groups without members, with their offsets.
+//! DeleteGroups: forgets groups without members, with their offsets and queues.
 //!
 //! Works for groups of pgQueue's clients too, whose offsets are in the same table: NON_EMPTY_GROUP
 //! is told for members of the Kafka protocol only.

@@ -67,6 +67,9 @@ fn first_error(response: &ResponseKind) -> ErrorCode {
         ConsumerGroupDescribe: [groups];
         ShareGroupHeartbeat: error_code;
         ShareGroupDescribe: [groups];
+        DescribeShareGroupOffsets: [groups] [groups topics partitions];
+        AlterShareGroupOffsets: error_code [responses partitions];
+        DeleteShareGroupOffsets: error_code [responses];
         CreateTopics: [topics];
         DeleteTopics: [responses];
         DeleteRecords: [topics partitions];

@@ -72,6 +72,8 @@ impl Coordinator {
         let state = &mut *locked.state;
         let replies = state.group.close(GroupError::CoordinatorNotAvailable);
         state.waiting.answer(replies);
-        if locked.existed || had_state || offsets > 0 { Ok(()) } else { Err(absent::delete().into()) }
+        // After the fenced deletion. If this fails, the group is still listed and can be deleted again.
+        let had_queues = self.store.queues.delete(group_id, None).await?;
+        if locked.existed || had_state || offsets > 0 || had_queues { Ok(()) } else { Err(absent::delete().into()) }
     }
 }

@@ -46,6 +46,7 @@ mod samples;
 mod sasl;
 mod scheduling_headers;
 mod share_groups;
+mod share_offsets;
 mod sql_create_topic;
 mod strangers;
 mod stuck_ahead;

@@ -430,6 +430,15 @@ const SAMPLES: &[Sample] = &[
     }),
     Sample::new(ApiKey::ShareGroupDescribe, |_, _| crate::share_groups::describe_request("unknown").into())
         .told(|_| ErrorCode::GroupIdNotFound),
+    Sample::new(ApiKey::DescribeShareGroupOffsets, |_, subject| {
+        crate::share_offsets::describe_request("sharing", Some(subject.topic)).into()
+    }),
+    Sample::new(ApiKey::AlterShareGroupOffsets, |_, subject| {
+        crate::share_offsets::alter_request("reset", subject.topic, &[(0, 0)]).into()
+    }),
+    Sample::new(ApiKey::DeleteShareGroupOffsets, |_, subject| {
+        crate::share_offsets::delete_request("reset", subject.topic).into()
+    }),
     Sample::new(ApiKey::GetTelemetrySubscriptions, |_, _| GetTelemetrySubscriptionsRequest::default().into())
         .while_away(WhileAway::AsAlways),
     Sample::new(ApiKey::PushTelemetry, |_, _| {

@@ -83,6 +83,10 @@ tables! {
     kafka_epoch_end_offset,
     kafka_skip_offsets,
     kafka_check_sequences,
+    // Functions of R__queue_*.sql that administer a group's offsets.
+    kafka_share_offsets,
+    kafka_queue_reset,
+    kafka_queue_delete,
     /// Function: () → the id of a new producer.
     kafka_new_producer_id,
     /// Function: (topic id, partition id) → key of the partition's advisory lock.

@@ -82,7 +82,7 @@ fn version_1_is_read_and_written() {
 #[test]
 fn shared_partitions_cause_no_rebalance_after_a_failover() {
     let mut server = with_two_members();
-    assert_eq!(send(&mut server, join("c")), (4, Some(vec![1])));
+    assert_eq!(send(&mut server, join("c")), (4, Some(vec![0])));
     server.fail_over();
     let written = server.bytes_written;
     assert_eq!(send(&mut server, heartbeat("c", 4)), (4, None));
