@@ -21,6 +21,7 @@ mod delegation_token;
 mod entry;
 mod group_fields;
 mod leader_epoch;
+mod share_request;
 mod side_by_side;
 mod subject;
 mod told_error;
@@ -171,6 +172,8 @@ mod push_telemetry;
 mod renew_delegation_token;
 mod sasl_authenticate;
 mod sasl_handshake;
+mod share_acknowledge;
+mod share_fetch;
 mod share_group_describe;
 mod share_group_heartbeat;
 mod sync_group;
@@ -255,6 +258,9 @@ apis! {
     DescribeTopicPartitions: describe_topic_partitions, OnePhase, 0..=0, RequestTimedOut;
     ShareGroupHeartbeat: share_group_heartbeat, OnePhase, 1..=1, CoordinatorNotAvailable;
     ShareGroupDescribe: share_group_describe, OnePhase, 1..=1, CoordinatorNotAvailable;
+    // Returned per partition; Java retries it (`ShareFetchCollector`, `ShareConsumeRequestManager`).
+    ShareFetch: share_fetch, OnePhase, 1..=2, KafkaStorageError;
+    ShareAcknowledge: share_acknowledge, OnePhase, 1..=2, KafkaStorageError;
     DescribeShareGroupOffsets: describe_share_group_offsets, OnePhase, 0..=1, CoordinatorNotAvailable;
     AlterShareGroupOffsets: alter_share_group_offsets, OnePhase, 0..=0, CoordinatorNotAvailable;
     DeleteShareGroupOffsets: delete_share_group_offsets, OnePhase, 0..=0, CoordinatorNotAvailable;

@@ -27,6 +27,7 @@ use crate::{
     readiness::Readiness,
     resolve::{Resolved, Resolver},
     session::{Listener, Session},
+    share_session::ShareSessions,
 };
 
 /// What all requests share.
@@ -50,6 +51,7 @@ pub(crate) struct Shared {
     pub(crate) log_limit: LogLimit,
     pub(crate) resolver: Resolver,
     pub(crate) fetch_sessions: FetchSessionCache,
+    pub(crate) share_sessions: ShareSessions,
     pub(crate) membership: Arc<Membership>,
     pub(crate) coordinator: Arc<Coordinator>,
     pub(crate) metrics: Metrics,

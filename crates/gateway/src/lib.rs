@@ -32,6 +32,7 @@ mod readiness;
 mod refusal;
 mod resolve;
 mod session;
+mod share_session;
 mod topic_creation;
 mod write_limits;
 
@@ -69,6 +70,7 @@ use crate::{
     readiness::Readiness,
     resolve::Resolver,
     session::Listener,
+    share_session::ShareSessions,
 };
 
 /// Clients have gone to other gateways when none has asked for a partition for so long: by default a Fetch waits for half
@@ -280,6 +282,11 @@ fn compose(config: ServerConfig, store: Store, listeners: Vec<Arc<Listener>>, tl
         authorizer,
         resolver: Resolver::new(store.clone()),
         fetch_sessions: FetchSessionCache::new(config.limits.max_incremental_fetch_session_cache_slots),
+        share_sessions: ShareSessions::new(
+            store.clone(),
+            config.node_id,
+            config.share_groups.group_share_max_share_sessions as usize,
+        ),
         config,
         store,
         shutdown,

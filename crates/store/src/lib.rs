@@ -49,7 +49,10 @@ pub use log::{
 };
 pub use offset::{Offset, Seq};
 pub use partition::PartitionKey;
-pub use queue::{Queues, StartOffset};
+pub use queue::{
+    AcknowledgeError, AcknowledgeType, Acknowledgements, AcquireRequest, AcquiredRun, Exchanged, Queues, ShareMember,
+    SharePosition, StartOffset,
+};
 pub use record::{PayloadCompression, STORAGE_FORMAT, Schedule, Scheduling, StorageFormat};
 pub use recovery::Recovery;
 pub use retention::{Abandoned, ExpiredRecords, Removed, Retention};

@@ -389,7 +389,7 @@ const MOST_INFLATED: usize = 16 * 1024 * 1024;
 
 /// What was stored uncompressed gets the topic's `compression.type`, and clients that do not know zstd get none of it.
 /// The limits of the request are those of the records as they were.
-fn compressed(records: Bytes, wanted: Compression, version: i16) -> Bytes {
+pub(super) fn compressed(records: Bytes, wanted: Compression, version: i16) -> Bytes {
     if wanted == Compression::None && version >= ZSTD {
         return records;
     }

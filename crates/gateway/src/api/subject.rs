@@ -44,6 +44,8 @@ impl<'r> Subject<'r> {
                 let topics = request.subscribed_topic_names.iter().flatten();
                 (topics.map(|name| name.as_str()).collect(), Some(&request.group_id))
             }
+            RequestKind::ShareFetch(request) => (Vec::new(), request.group_id.as_ref()),
+            RequestKind::ShareAcknowledge(request) => (Vec::new(), request.group_id.as_ref()),
             RequestKind::CreateTopics(request) => (names!(request.topics, name), None),
             RequestKind::OffsetForLeaderEpoch(request) => (names!(request.topics, topic), None),
             RequestKind::OffsetDelete(request) => (names!(request.topics, name), Some(&request.group_id)),

@@ -48,6 +48,11 @@ fn first_error(response: &ResponseKind) -> ErrorCode {
         let partitions = answer.results_by_topic_v3_and_below.iter().flat_map(|topic| &topic.results_by_partition);
         return first(partitions.map(|partition| partition.partition_error_code));
     }
+    if let ResponseKind::ShareFetch(response) = response {
+        let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+        let codes = partitions.flat_map(|partition| [partition.error_code, partition.acknowledge_error_code]);
+        return first(once(response.error_code).chain(codes));
+    }
     first_error! { response;
         beside everything:
             SaslHandshake SaslAuthenticate JoinGroup Heartbeat SyncGroup ListGroups ApiVersions InitProducerId
@@ -67,6 +72,7 @@ fn first_error(response: &ResponseKind) -> ErrorCode {
         ConsumerGroupDescribe: [groups];
         ShareGroupHeartbeat: error_code;
         ShareGroupDescribe: [groups];
+        ShareAcknowledge: error_code [responses partitions];
         DescribeShareGroupOffsets: [groups] [groups topics partitions];
         AlterShareGroupOffsets: error_code [responses partitions];
         DeleteShareGroupOffsets: error_code [responses];

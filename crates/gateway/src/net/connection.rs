@@ -67,6 +67,20 @@ pub(crate) async fn serve(
         () = halves => {}
         () = shared.shutdown.aborted() => {}
     }
+    close_share_sessions(&connection);
+}
+
+/// Runs after the connection's last request, so that its acknowledgements precede the release of its records.
+fn close_share_sessions(Connection { session, shared, .. }: &Connection) {
+    for share_session in shared.share_sessions.of_connection(session) {
+        let owned = Arc::clone(shared);
+        shared.shutdown.spawn(async move {
+            tokio::select! {
+                () = owned.share_sessions.close(&share_session) => {}
+                () = owned.shutdown.aborted() => {}
+            }
+        });
+    }
 }
 
 async fn read(connection: &Connection, input: impl AsyncRead + Unpin, queue: mpsc::Sender<Pending>) {

@@ -50,7 +50,14 @@ impl Usage {
 }
 
 fn fetched(reply: &Reply) -> usize {
-    let Reply::Respond(ResponseKind::Fetch(answer)) = reply else { return 0 };
-    let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
-    partitions.filter_map(|partition| partition.records.as_ref()).map(|records| records.len()).sum()
+    match reply {
+        Reply::Respond(ResponseKind::Fetch(answer)) => {
+            let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
+            partitions.filter_map(|partition| partition.records.as_ref()).map(|records| records.len()).sum()
+        }
+        Reply::Respond(ResponseKind::ShareFetch(response)) => {
+            response.responses.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.records.len()).sum()
+        }
+        _ => 0,
+    }
 }

@@ -131,6 +131,12 @@ tables! {
     // Functions of R__kafka_retention_columns.sql.
     kafka_age_seconds,
     kafka_sync_effective_ages,
+    // Functions for ShareFetch and ShareAcknowledge.
+    kafka_queue_is_started,
+    kafka_queue_start,
+    kafka_share_acquire,
+    kafka_share_acknowledge,
+    kafka_share_release,
     // Functions of R__kafka_partman.sql.
     kafka_partman_config,
     kafka_partman_premake,

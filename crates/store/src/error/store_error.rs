@@ -68,6 +68,12 @@ impl StoreError {
         )
     }
 
+    /// Whether the failed transaction may have taken effect.
+    #[must_use]
+    pub fn may_have_committed(&self) -> bool {
+        matches!(self, StoreError::Unavailable(_))
+    }
+
     /// Was nothing changed, and would the same transaction succeed if it were repeated at once?
     #[must_use]
     pub fn is_contended(&self) -> bool {

@@ -129,6 +129,20 @@ impl TailCache {
         Some(Range { records, first_offset: Some(offset), next_offset, is_cut })
     }
 
+    /// The consecutive entries that contain all of `offsets`, if there are such entries.
+    pub(super) fn covering(&self, partition: PartitionKey, offsets: &std::ops::Range<Offset>) -> Option<Vec<Bytes>> {
+        let state = self.lock();
+        let entries = state.partitions.get(&partition)?;
+        let mut next_offset = *entries.range(..=offsets.start).next_back()?.0;
+        let mut found = Vec::new();
+        while next_offset < offsets.end {
+            let entry = entries.get(&next_offset).filter(|entry| entry.is_fresh())?;
+            next_offset = entry.next_offset;
+            found.push(entry.records.clone());
+        }
+        Some(found)
+    }
+
     pub(super) fn clear(&self) {
         *self.lock() = State::default();
     }

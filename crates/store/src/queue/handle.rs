@@ -1,6 +1,8 @@
 use std::sync::Arc;
 
-use super::offsets::OffsetStatements;
+use tokio::sync::Semaphore;
+
+use super::{offsets::OffsetStatements, share::ShareStatements};
 use crate::database::Database;
 
 /// The queues of all groups; cheap to clone.
@@ -8,10 +10,19 @@ use crate::database::Database;
 pub struct Queues {
     pub(super) db: Database,
     pub(super) offset_statements: Arc<OffsetStatements>,
+    pub(super) share_statements: Arc<ShareStatements>,
+    /// Leaves one connection of the coordination pool to the coordinators, however many share consumers wait for locks.
+    pub(super) share_permits: Arc<Semaphore>,
 }
 
 impl Queues {
     pub(crate) fn new(db: Database) -> Self {
-        Self { offset_statements: Arc::new(OffsetStatements::new(db.tables())), db }
+        let pool_size = db.config().postgres.db_max_connections.saturating_sub(db.config().append.connections()) / 2;
+        Self {
+            offset_statements: Arc::new(OffsetStatements::new(db.tables())),
+            share_statements: Arc::new(ShareStatements::new(db.tables())),
+            share_permits: Arc::new(Semaphore::new(pool_size.saturating_sub(1).max(1) as usize)),
+            db,
+        }
     }
 }

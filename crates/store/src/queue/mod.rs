@@ -2,6 +2,11 @@
 
 mod handle;
 mod offsets;
+mod share;
 
 pub use handle::Queues;
 pub use offsets::StartOffset;
+pub use share::{
+    AcknowledgeError, AcknowledgeType, Acknowledgements, AcquireRequest, AcquiredRun, Exchanged, ShareMember,
+    SharePosition,
+};

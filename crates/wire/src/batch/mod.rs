@@ -12,6 +12,7 @@ mod header;
 mod lz4_frame;
 mod produced;
 mod record;
+mod slice;
 mod varint;
 mod view;
 
@@ -22,4 +23,5 @@ pub use format::{Compression, MAGIC, TimestampType};
 pub use header::{BatchHeader, HEADER_LEN};
 pub use produced::{ProduceLimits, ProducedBatch, RecordSizes, RecordSummary};
 pub use record::{HeaderIter, Headers, Record, Records};
+pub use slice::slice;
 pub use view::{BatchView, recompress};

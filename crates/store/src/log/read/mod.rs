@@ -5,6 +5,7 @@ mod as_role;
 mod fetch;
 mod go_on;
 mod look_up;
+mod runs;
 mod seq_ranges;
 mod statements;
 mod timestamp;

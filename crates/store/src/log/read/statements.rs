@@ -5,10 +5,12 @@ use crate::{
     record::{ENQUEUED_MS, FIRST_SEQ, HAS_RECORDS, RECORD_COLUMNS},
 };
 
+const ROWS_OF_RUNS: &str = include_str!("rows_of_runs.sql");
+
 statements! {
     /// Of the whole message table, or of one time partition.
     pub(in crate::log) struct ReadStatements where enqueued_ms = ENQUEUED_MS, first_seq = FIRST_SEQ,
-        has_records = HAS_RECORDS, record_columns = RECORD_COLUMNS;
+        has_records = HAS_RECORDS, record_columns = RECORD_COLUMNS, rows_of_runs = ROWS_OF_RUNS;
 
     /// ($1 topic, $2 partition, $3 first seq, $4 row limit, $5 seq before which they are) → the rows, in order.
     read_rows: "SELECT {record_columns} FROM {message} m \
@@ -23,6 +25,16 @@ statements! {
           WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq >= $3 AND m.enqueue_seq < $5 \
             AND {has_records} \
           ORDER BY m.enqueue_seq LIMIT $4) sizes";
+
+    /// ($1 topic, $2 partition, $3 first seqs, $4 last seqs) → the rows that contain these runs, in order.
+    read_runs: ROWS_OF_RUNS;
+
+    /// The same parameters → the seqs of those rows.
+    seqs_of_runs: "SELECT ARRAY(SELECT r.seq FROM ({rows_of_runs}) r) AS seqs";
+
+    /// ($1 topic, $2 partition, $3 seqs) → the rows, in order.
+    read_seqs: "SELECT {record_columns} FROM {message} m \
+        WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq = ANY ($3) ORDER BY m.enqueue_seq";
 
     /// ($1 topic, $2 partition, $3 seq) → first_seq, enqueue_seq, running maximum of the timestamps, timestamp (of a segment
     /// the largest) of the first row that ends at or after the seq.
