@@ -3,7 +3,4 @@ CREATE TABLE purchase (
     item text   NOT NULL
 );
 
--- A topic with one partition, seven days of retention and no row or size limit.
-INSERT INTO queue.metadata_queue_topic
-       (topic_name, partition_count, retention_max_age_seconds, max_rows_per_topic, max_total_payload_bytes)
-VALUES ('purchases', 1, 604800, 0, 0);
+SELECT queue.metadata_queue_create_topic('purchases', partitions => 1) AS created;
