@@ -2,12 +2,17 @@
 
 -- step: the order in which a call visits partitions
 -- Concurrent sessions start at different partitions, and every session's start changes ten times a second.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_rotation()
+RETURNS bigint
+LANGUAGE sql VOLATILE AS $$
+    SELECT pg_backend_pid() + (hashint8((date_part('epoch', clock_timestamp()) * 10)::bigint) & 2147483647)::bigint
+$$;
+
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_rotate(partitions int[])
 RETURNS int[]
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
-    skipped CONSTANT int := (pg_backend_pid()::bigint + (hashint8((date_part('epoch', clock_timestamp()) * 10)::bigint) & 2147483647))
-        % greatest(cardinality(partitions), 1);
+    skipped CONSTANT int := __SCHEMA__.__PREFIX___kafka_queue_rotation() % greatest(cardinality(partitions), 1);
 BEGIN
     RETURN partitions[skipped + 1:] || partitions[:skipped];
 END
@@ -227,11 +232,47 @@ SET enable_incremental_sort = off
 SET jit = off
 AS $$
 DECLARE
-    partitions     int[];
-    has_priorities boolean;
+    source record;
 BEGIN
-    SELECT p.partitions, __SCHEMA__.__PREFIX___kafka_queue_has_priorities(t, p.partitions) INTO partitions, has_priorities
-      FROM __SCHEMA__.__PREFIX___topic t, LATERAL (SELECT ARRAY(SELECT generate_series(0, t.partition_count - 1)) AS partitions) p WHERE t.id = $2;
-    RETURN EXISTS (SELECT FROM unnest(partitions) p, __SCHEMA__.__PREFIX___kafka_queue_peek(grp, $2, p, has_priorities, true) seen WHERE seen.lanes > 0);
+    SELECT t.partition_count, __SCHEMA__.__PREFIX___kafka_queue_has_priorities(t) AS has_priorities INTO source FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = $2;
+    RETURN EXISTS (SELECT FROM generate_series(0, source.partition_count - 1) p, __SCHEMA__.__PREFIX___kafka_queue_peek(grp, $2, p, source.has_priorities, true) seen
+                    WHERE seen.lanes > 0);
 END
+$$;
+
+-- step: a queue from which one statement can acquire
+-- Most of the cost of an acquisition is the number of its statements, so receive and kafka_share_acquire first try to do it in
+-- one. That is possible if the topic has no priorities and the queue has nothing to do but advance its cursor: no record is
+-- waiting or expired, and the start offset was published within the last second. The caller locks the queue once it has found
+-- records, and updates the state only if it still has this version. A NULL partitions means all.
+--
+-- Declared STABLE so that PostgreSQL inlines it. The shared lock is only a test, and is released in the same expression.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_busy(grp text, topic __SCHEMA__.__PREFIX___topic, partitions int[])
+RETURNS TABLE (queue_id bigint, topic_id bigint, partition_id int, lock_key bigint, location tid, version bigint, after_seq bigint,
+    delivery_id bigint, deliveries bigint[], locked_records bigint)
+LANGUAGE sql STABLE AS $$
+    SELECT q.id, q.topic_id, q.partition_id, p.lock_key, s.ctid, s.version,
+           greatest(s.cursors[6], (SELECT k.log_start_seq - 1 FROM __SCHEMA__.__PREFIX___kafka_partition k
+                                    WHERE k.topic_id = q.topic_id AND k.partition_id = q.partition_id)),
+           greatest(s.last_delivery + 1, (date_part('epoch', clock_timestamp()) * 1e6)::bigint), open.ids, open.locked_records
+      FROM (SELECT * FROM (
+                SELECT p.id, __SCHEMA__.__PREFIX___kafka_queue_lock_key($1, ($2).id, p.id) AS lock_key FROM (
+                    SELECT coalesce($3[i % cardinality($3) + 1], i % ($2).partition_count)::int AS id
+                      FROM (SELECT __SCHEMA__.__PREFIX___kafka_queue_rotation() + generate_series(0, coalesce(cardinality($3), ($2).partition_count) - 1) AS i) i) p
+                OFFSET 0) p
+             WHERE CASE WHEN pg_try_advisory_lock_shared(p.lock_key) THEN pg_advisory_unlock_shared(p.lock_key) END LIMIT 1) p
+      JOIN __SCHEMA__.__PREFIX___kafka_queue q ON q.consumer_group = $1 AND q.topic_id = ($2).id AND q.partition_id = p.id
+     CROSS JOIN LATERAL (SELECT s.ctid, s.* FROM __SCHEMA__.__PREFIX___kafka_queue_state s WHERE s.queue_id = q.id ORDER BY s.generation DESC LIMIT 1) s
+     CROSS JOIN LATERAL (
+           SELECT array_agg(d.id) AS ids, coalesce(sum(d.records) FILTER (WHERE d.member_id IS NOT NULL), 0) AS locked_records
+             FROM __SCHEMA__.__PREFIX___kafka_queue_deliveries(q.id, s.deliveries) d HAVING min(d.locked_until) <= clock_timestamp() IS NOT TRUE) open
+     WHERE NOT s.is_handed_over AND s.published_at > clock_timestamp() - interval '1 second' AND cardinality(s.deliveries) < 64
+       AND (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = q.id ORDER BY w.first_seq DESC LIMIT 1) IS NULL
+       -- The general path found no priorities, so only the newest time partition is searched for one.
+       AND s.band_times IS NULL
+       AND CASE WHEN __SCHEMA__.__PREFIX___kafka_has_lean_dequeue_index('__SCHEMA__.__PREFIX___message') AND NOT (($2).kafka_has_segments OR ($2).kafka_has_aborted)
+           THEN (SELECT true FROM __SCHEMA__.__PREFIX___message m WHERE m.topic_id = ($2).id AND m.priority <> 5 AND m.priority + 0 >= 0
+                    AND m.enqueued_at BETWEEN statement_timestamp() - interval '10 minutes' AND statement_timestamp()
+                  ORDER BY m.partition_id, m.priority LIMIT 1) IS NULL
+           ELSE NOT __SCHEMA__.__PREFIX___kafka_queue_search_priorities(($2).id, ($2).partition_count) END
 $$;

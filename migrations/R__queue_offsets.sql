@@ -5,7 +5,7 @@
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_new_id()
 RETURNS bigint
 LANGUAGE sql VOLATILE AS $$
-    SELECT ('x' || substr(md5(gen_random_uuid()::text), 1, 15))::bit(60)::bigint
+    SELECT ('x' || substr(md5(gen_random_uuid()::text), 1, 14))::bit(56)::bigint
 $$;
 
 -- step: recording that a group uses a topic
@@ -81,6 +81,8 @@ BEGIN
         INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_state (queue_id, published_seq, is_handed_over, cursors) VALUES (queue.id, 0, true, '{}')
         RETURNING * INTO state;
     END IF;
+    -- With an old snapshot, this fails before anything is written from an outdated state.
+    PERFORM FROM __SCHEMA__.__PREFIX___kafka_queue_state s WHERE s.queue_id = state.queue_id AND s.generation = state.generation FOR NO KEY UPDATE;
     SELECT o.offset_value INTO committed FROM __SCHEMA__.__PREFIX___consumer_offset o
      WHERE o.consumer_group = grp AND o.topic_id = topic AND o.partition_id = partition;
     IF state.is_handed_over OR committed < state.published_seq THEN
@@ -285,8 +287,10 @@ BEGIN
     SELECT c.deliveries INTO state.deliveries FROM __SCHEMA__.__PREFIX___kafka_queue_collect($1, saved.deliveries) c;
     PERFORM __SCHEMA__.__PREFIX___kafka_queue_trim_waiting($1, p.log_start_seq) FROM __SCHEMA__.__PREFIX___kafka_partition p
       WHERE p.topic_id = queue.topic_id AND p.partition_id = queue.partition_id;
+    DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = $1 AND w.is_imported AND __SCHEMA__.__PREFIX___kafka_queue_is_acked(queue, w.first_seq);
     state := __SCHEMA__.__PREFIX___kafka_queue_publish(queue, state);
-    state.is_dirty := state.deliveries <> '{}' OR state.published_seq <> (SELECT __SCHEMA__.__PREFIX___kafka_queue_finished_seq(queue, state));
+    state.is_dirty := EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = $1 AND w.is_imported AND w.due_at > now())
+        OR state.deliveries <> '{}' OR state.published_seq <> (SELECT __SCHEMA__.__PREFIX___kafka_queue_finished_seq(queue, state));
     IF (state.deliveries, state.published_seq, state.is_dirty) <> (saved.deliveries, saved.published_seq, saved.is_dirty) THEN
         PERFORM __SCHEMA__.__PREFIX___kafka_queue_save(state);
         PERFORM __SCHEMA__.__PREFIX___kafka_queue_register(queue.consumer_group, queue.topic_id);

@@ -5,7 +5,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_owner(grp text, top
 RETURNS TABLE (lock_owner text)
 LANGUAGE sql STABLE AS $$
     SELECT l.lock_owner FROM __SCHEMA__.__PREFIX___kafka_partition_lease l
-     WHERE l.consumer_group = $1 AND l.topic_id = $2 AND l.partition_id = $3 AND l.locked_until > statement_timestamp()
+     WHERE l.consumer_group = $1 AND l.topic_id = $2 AND l.partition_id = $3 AND l.locked_until > clock_timestamp()
 $$;
 
 -- step: the waiting records of one priority that are due
@@ -145,8 +145,15 @@ BEGIN
 END
 $$;
 
+-- step: the part of a receipt that precedes the record's seq
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_receipt_prefix(queue_id bigint, delivery_id bigint, location tid)
+RETURNS text
+LANGUAGE sql STABLE AS $$
+    SELECT $1::text || '.' || $2::text || '.' || translate($3::text, ',()', '.') || ':'
+$$;
+
 -- step: inserting a delivery
--- Returns the part of a receipt that precedes the record's seq.
+-- Returns its receipt prefix.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_deliver(
     queue_id bigint, id bigint, seqs int8multirange, records int, priority int, delivery_count int, lock_time interval, member text)
 RETURNS text
@@ -156,7 +163,7 @@ DECLARE
 BEGIN
     INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_delivery AS d (queue_id, id, seqs, records, priority, delivery_count, locked_until, member_id)
     VALUES ($1, $2, $3, $4, $5, $6, clock_timestamp() + lock_time, member) RETURNING d.ctid INTO location;
-    RETURN to_hex(queue_id) || '.' || to_hex(id) || '.' || translate(location::text, ',()', '.') || ':';
+    RETURN __SCHEMA__.__PREFIX___kafka_queue_receipt_prefix(queue_id, id, location);
 END
 $$;
 
@@ -203,6 +210,10 @@ BEGIN
         stored.last_waiting := 1;
     END IF;
     saved := state;
+    -- With an old snapshot, this fails before anything is written from an outdated state.
+    IF is_guarded THEN
+        PERFORM FROM __SCHEMA__.__PREFIX___kafka_queue_state s WHERE s.queue_id = state.queue_id AND s.generation = state.generation FOR NO KEY UPDATE;
+    END IF;
     IF state.deliveries <> '{}' THEN
         open := __SCHEMA__.__PREFIX___kafka_queue_collect(queue.id, state.deliveries);
         state.deliveries := open.deliveries;
@@ -243,8 +254,8 @@ BEGIN
         END IF;
     END IF;
 
-    -- Saving is also what makes a transaction with an old snapshot fail, so it does not depend on the state having changed.
-    IF state.cursors <> saved.cursors OR state.deliveries <> saved.deliveries OR is_guarded THEN
+    IF state.cursors <> saved.cursors OR state.deliveries <> saved.deliveries THEN
+        state.band_times := CASE WHEN lane IS NOT NULL THEN coalesce(state.band_times, '{}') END;
         IF state.published_at NOT BETWEEN clock_timestamp() - interval '1 second' AND clock_timestamp() THEN
             state := __SCHEMA__.__PREFIX___kafka_queue_publish(queue, state);
             PERFORM __SCHEMA__.__PREFIX___kafka_queue_register(grp, topic);

@@ -109,20 +109,32 @@ LANGUAGE sql IMMUTABLE AS $$
                     WHERE indrelid = $1 AND indpred IS NOT NULL AND indexrelid = to_regclass('__SCHEMA__.idx___PREFIX___message_dequeue'))
 $$;
 
--- step: whether a topic has a record with a priority other than 5
--- The lean index has only those records and batch rows, so one lookup is enough for a topic without batch rows.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_has_priorities(topic __SCHEMA__.__PREFIX___topic, partitions int[])
+-- step: searching every partition for a priority other than 5
+-- The lookups skip batch rows, and the records of priority 5 if the index has them.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_search_priorities(topic bigint, partition_count int)
 RETURNS boolean
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
-    IF __SCHEMA__.__PREFIX___kafka_has_lean_dequeue_index('__SCHEMA__.__PREFIX___message') AND NOT topic.kafka_has_segments AND NOT topic.kafka_has_aborted THEN
-        RETURN (SELECT true FROM __SCHEMA__.__PREFIX___message m WHERE m.topic_id = topic.id AND m.priority <> 5 AND m.priority + 0 >= 0
-                 ORDER BY m.partition_id, m.priority LIMIT 1) IS NOT NULL;
-    END IF;
     RETURN EXISTS (
-        SELECT FROM unnest(partitions) p, (VALUES (0, 4), (6, 9)) v(lowest, highest), LATERAL (
-               SELECT FROM __SCHEMA__.__PREFIX___message m
-                WHERE m.topic_id = topic.id AND m.partition_id = p AND m.priority <> 5 AND m.priority BETWEEN v.lowest AND v.highest
-                ORDER BY m.priority LIMIT 1) m);
+        SELECT FROM (SELECT generate_series(0, partition_count - 1) AS id) p,
+               unnest(CASE WHEN __SCHEMA__.__PREFIX___kafka_has_lean_dequeue_index('__SCHEMA__.__PREFIX___message') THEN '{"[0,10)"}'::int4range[] ELSE '{"[0,5)","[6,10)"}' END) r,
+               LATERAL (SELECT FROM __SCHEMA__.__PREFIX___message m
+                         WHERE m.topic_id = topic AND m.partition_id = p.id AND m.priority <> 5
+                           AND m.priority >= lower(r) AND m.priority < upper(r)
+                         ORDER BY m.priority LIMIT 1) m);
+END
+$$;
+
+-- step: whether a topic has a record with a priority other than 5
+-- The lean index has only those records and batch rows, so one lookup is enough for a topic without batch rows.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_has_priorities(topic __SCHEMA__.__PREFIX___topic)
+RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    IF topic.kafka_has_segments OR topic.kafka_has_aborted OR NOT __SCHEMA__.__PREFIX___kafka_has_lean_dequeue_index('__SCHEMA__.__PREFIX___message') THEN
+        RETURN __SCHEMA__.__PREFIX___kafka_queue_search_priorities(topic.id, topic.partition_count);
+    END IF;
+    RETURN (SELECT true FROM __SCHEMA__.__PREFIX___message m WHERE m.topic_id = topic.id AND m.priority <> 5 AND m.priority + 0 >= 0
+             ORDER BY m.partition_id, m.priority LIMIT 1) IS NOT NULL;
 END
 $$;

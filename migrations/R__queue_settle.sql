@@ -51,6 +51,22 @@ BEGIN
 END
 $$;
 
+-- step: deleting the receipts of a delivery that was settled as a whole
+-- Raises an error if one of its records had been settled before.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_delete_receipts(queue_id bigint, delivery_id bigint)
+RETURNS void
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    stale int8multirange;
+BEGIN
+    WITH deleted AS (DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r WHERE r.queue_id = $1 AND r.delivery_id = $2 RETURNING r.seq, r.is_extension)
+    SELECT range_agg(int8range(d.seq, d.seq + 1)) INTO stale FROM deleted d WHERE NOT d.is_extension;
+    IF stale IS NOT NULL THEN
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_stale(stale);
+    END IF;
+END
+$$;
+
 -- step: settling records
 -- The records are accepted unless the caller then releases them or makes them dead. Raises an error if any is stale.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_settle(queue_id bigint, delivery_id bigint, location tid, seqs int8multirange)
@@ -68,8 +84,7 @@ BEGIN
         delivery := __SCHEMA__.__PREFIX___kafka_queue_pin($1, $2, location, seqs);
         stale := seqs - __SCHEMA__.__PREFIX___kafka_queue_mark_settled(delivery, seqs);
     ELSIF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r WHERE r.queue_id = $1 AND r.delivery_id = $2) THEN
-        WITH deleted AS (DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r WHERE r.queue_id = $1 AND r.delivery_id = $2 RETURNING r.seq, r.is_extension)
-        SELECT range_agg(int8range(d.seq, d.seq + 1)) INTO stale FROM deleted d WHERE NOT d.is_extension;
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_delete_receipts($1, $2);
     END IF;
     IF NOT isempty(stale) THEN
         PERFORM __SCHEMA__.__PREFIX___kafka_queue_stale(stale);

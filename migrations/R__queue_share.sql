@@ -15,10 +15,47 @@ SET enable_sort = off
 SET enable_incremental_sort = off
 SET jit = off
 AS $$
+#variable_conflict use_column
 DECLARE
     source record;
 BEGIN
-    SELECT t AS topic, __SCHEMA__.__PREFIX___kafka_queue_has_priorities(t, partitions) AS has_priorities,
+    -- See kafka_queue_busy. Only a full result is taken here, because the general path can add other partitions.
+    WITH busy AS MATERIALIZED (
+        SELECT b.* FROM __SCHEMA__.__PREFIX___topic t, __SCHEMA__.__PREFIX___kafka_queue_busy(grp, t, partitions) b
+         WHERE t.id = $3 AND t.kafka_deleted_at IS NULL AND max_records > 0 AND b.locked_records + max_records <= max_locks
+           AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_transaction_partition p WHERE p.topic_id = t.id AND p.partition_id = b.partition_id)
+    ), taken AS (
+        SELECT busy.*, CASE WHEN whole_batches THEN r.last_seq ELSE busy.after_seq + max_records END AS last_seq
+          FROM busy, LATERAL (
+               SELECT max(m.seq) AS last_seq FROM (
+                      SELECT m.enqueue_seq AS seq, greatest(m.enqueue_seq - __SCHEMA__.__PREFIX___kafka_row_records(m.kafka_flags, m.kafka_batch_records), busy.after_seq) AS after_seq,
+                             m.priority = 5 AND m.kafka_deliver_at IS NULL OR coalesce(m.kafka_flags & 48 = 16, false) AS is_plain,
+                             octet_length(m.payload) + octet_length(m.routing_key) + coalesce(pg_column_size(m.headers), 0) + 8 AS bytes
+                        FROM __SCHEMA__.__PREFIX___message m WHERE m.topic_id = busy.topic_id AND m.partition_id = busy.partition_id AND m.enqueue_seq > busy.after_seq
+                         AND m.enqueued_at <= statement_timestamp()
+                       ORDER BY m.enqueue_seq LIMIT max_records) m
+                WHERE m.after_seq < busy.after_seq + max_records
+               HAVING bool_and(m.is_plain) AND sum((m.seq - m.after_seq)::int) = max(m.seq) - busy.after_seq
+                  AND (sum(m.bytes) <= max_bytes OR count(*) = 1)) r
+         WHERE CASE WHEN r.last_seq >= busy.after_seq + max_records THEN pg_try_advisory_xact_lock(busy.lock_key) END OFFSET 0
+    ), saved AS (
+        UPDATE __SCHEMA__.__PREFIX___kafka_queue_state s
+           SET version = s.version + 1, generation = (s.version + 1) / 16, last_delivery = o.delivery_id, is_dirty = true,
+               cursors[6] = o.last_seq, deliveries = o.deliveries || o.delivery_id
+          FROM taken o WHERE s.ctid = o.location AND s.version = o.version
+        RETURNING o.queue_id, o.partition_id, o.delivery_id, o.after_seq, o.last_seq
+    ), delivered AS (
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_delivery (queue_id, id, seqs, records, priority, delivery_count, locked_until, member_id)
+        SELECT s.queue_id, s.delivery_id, int8multirange(int8range(s.after_seq + 1, s.last_seq + 1)), s.last_seq - s.after_seq, 5, 1,
+               clock_timestamp() + lock_ms * interval '1 millisecond', member FROM saved s
+    )
+    SELECT s.partition_id, s.after_seq, s.last_seq - 1, 1 INTO partition_id, first_offset, last_offset, delivery_count FROM saved s;
+    IF FOUND THEN
+        RETURN NEXT;
+        RETURN;
+    END IF;
+
+    SELECT t AS topic, __SCHEMA__.__PREFIX___kafka_queue_has_priorities(t) AS has_priorities,
            EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = grp AND q.topic_id = t.id AND q.partition_id = -1) AS is_registered
       INTO source FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = $3 AND t.kafka_deleted_at IS NULL;
     IF NOT FOUND OR max_records <= 0 THEN

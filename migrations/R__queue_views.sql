@@ -1,4 +1,5 @@
 -- Views of the queues. They call no function that reads a table, which would need the caller's privileges.
+-- unnest(ARRAY(...)) and "x + 0 = x" lower the row estimates, as in R__views.sql, to avoid JIT compilation.
 
 -- step: where each queue stands
 -- One row per partition of every topic that a group reads as a queue, including partitions that it has not visited. If
@@ -15,7 +16,7 @@ SELECT g.consumer_group, g.topic_id, p.partition_id, q.id AS queue_id, c.is_curr
                                  ORDER BY m.enqueue_seq DESC LIMIT 1)) AS end_seq
   FROM (SELECT DISTINCT consumer_group, topic_id FROM __SCHEMA__.__PREFIX___kafka_queue) g
   JOIN __SCHEMA__.__PREFIX___topic t ON t.id = g.topic_id AND t.kafka_deleted_at IS NULL
- CROSS JOIN LATERAL generate_series(0, t.partition_count - 1) p(partition_id)
+ CROSS JOIN LATERAL unnest(ARRAY(SELECT generate_series(0, t.partition_count - 1))) p(partition_id)
   LEFT JOIN __SCHEMA__.__PREFIX___kafka_queue q ON q.consumer_group = g.consumer_group AND q.topic_id = g.topic_id AND q.partition_id = p.partition_id
   LEFT JOIN LATERAL (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_state s WHERE s.queue_id = q.id ORDER BY s.generation DESC LIMIT 1) s ON true
   LEFT JOIN __SCHEMA__.__PREFIX___consumer_offset o ON o.consumer_group = g.consumer_group AND o.topic_id = g.topic_id AND o.partition_id = p.partition_id
@@ -45,7 +46,7 @@ SELECT q.id AS queue_id, r.state, r.due_at, kept.seqs
                          range_agg(int8range(r.seq, r.seq + 1)) FILTER (WHERE r.locked_until > statement_timestamp()), '{}') END AS locked
                 FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r WHERE r.queue_id = q.id AND r.delivery_id = d.id) r
         CROSS JOIN LATERAL (VALUES ('in_flight', r.unsettled * r.locked), ('ready', r.unsettled - r.locked)) split(state, seqs)) r
- CROSS JOIN LATERAL unnest(r.seqs * int8multirange(int8range(k.log_start_seq, NULL))) kept(seqs);
+ CROSS JOIN LATERAL unnest(ARRAY(SELECT unnest(r.seqs * int8multirange(int8range(k.log_start_seq, NULL))))) kept(seqs);
 
 -- step: the lag of each queue
 -- The offsets above the cursor of priority 5, corrected for the other priorities, and the ranges. As in Kafka, it includes
@@ -53,7 +54,7 @@ SELECT q.id AS queue_id, r.state, r.due_at, kept.seqs
 CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___kafka_queue_lag AS
 SELECT p.consumer_group, p.topic_id, p.partition_id,
        greatest(0, greatest(p.end_seq - 1 - p.cursors[6], 0) + others.records + ranges.records)::bigint AS lag
-  FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_position OFFSET 0) p
+  FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_position WHERE committed + 0 = committed OFFSET 0) p
  CROSS JOIN LATERAL (
        SELECT coalesce(sum(sign(p.cursors[6] - p.cursors[lane + 1])::bigint * (
                   SELECT count(*) FROM __SCHEMA__.__PREFIX___message m
@@ -73,7 +74,7 @@ SELECT p.consumer_group, t.topic_name AS topic,
        sum(backlog.delayed + ranges.delayed)::bigint AS delayed,
        sum((SELECT count(*) FROM __SCHEMA__.__PREFIX___kafka_queue_dead d WHERE d.queue_id = p.queue_id))::bigint AS dead,
        statement_timestamp() - min(least(backlog.oldest, ranges.oldest)) AS oldest_age
-  FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_position OFFSET 0) p
+  FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_position WHERE committed + 0 = committed OFFSET 0) p
   JOIN __SCHEMA__.__PREFIX___topic t ON t.id = p.topic_id
  CROSS JOIN LATERAL (
        SELECT coalesce(sum(b.records) FILTER (WHERE NOT b.is_delayed), 0) AS ready, count(*) FILTER (WHERE b.is_delayed) AS delayed,

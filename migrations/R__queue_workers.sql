@@ -42,15 +42,51 @@ SET enable_sort = off
 SET enable_incremental_sort = off
 SET jit = off
 AS $$
+#variable_conflict use_column
 DECLARE
     source   record;
     delivery record;
+    received int;
 BEGIN
-    SELECT t AS topic, p.partitions, __SCHEMA__.__PREFIX___kafka_queue_has_priorities(t, p.partitions) AS has_priorities,
+    IF current_setting('transaction_isolation') = 'read committed' AND max_records > 0
+        AND visibility_timeout > '0' AND visibility_timeout <= '100 years' THEN
+        -- See kafka_queue_busy.
+        RETURN QUERY
+        WITH busy AS MATERIALIZED (
+            SELECT b.* FROM __SCHEMA__.__PREFIX___topic t, __SCHEMA__.__PREFIX___kafka_queue_busy($1, t, NULL) b WHERE t.topic_name = $2 AND t.kafka_deleted_at IS NULL
+        ), records AS MATERIALIZED (
+            SELECT m.* FROM busy, LATERAL (
+                SELECT m.enqueue_seq AS seq, m.headers, CASE WHEN m.kafka_flags & 2 = 2 THEN NULL ELSE m.payload END AS value,
+                       CASE coalesce(m.kafka_flags & 5, 0) WHEN 0 THEN convert_to(m.routing_key, 'UTF8') WHEN 4 THEN m.kafka_key END AS key,
+                       m.priority = 5 AND m.payload_compression = 0 AND m.kafka_deliver_at IS NULL AS is_plain
+                  FROM __SCHEMA__.__PREFIX___message m WHERE m.topic_id = busy.topic_id AND m.partition_id = busy.partition_id AND m.enqueue_seq > busy.after_seq
+                   AND m.enqueue_seq <= busy.after_seq + $3 AND m.enqueued_at <= statement_timestamp()
+                 ORDER BY m.enqueue_seq OFFSET 0) m
+        ), taken AS (
+            SELECT busy.*, r.last_seq FROM busy, (SELECT count(*), max(r.seq) AS last_seq FROM records r HAVING bool_and(r.is_plain)) r
+             WHERE CASE WHEN r.last_seq = busy.after_seq + r.count THEN pg_try_advisory_xact_lock(busy.lock_key) END OFFSET 0
+        ), saved AS (
+            UPDATE __SCHEMA__.__PREFIX___kafka_queue_state s
+               SET version = s.version + 1, generation = (s.version + 1) / 16, last_delivery = o.delivery_id, is_dirty = true,
+                   cursors[6] = o.last_seq, deliveries = o.deliveries || o.delivery_id
+              FROM taken o WHERE s.ctid = o.location AND s.version = o.version
+            RETURNING o.queue_id, o.partition_id, o.delivery_id, o.after_seq, o.last_seq
+        ), delivered AS (
+            INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_delivery AS d (queue_id, id, seqs, records, priority, delivery_count, locked_until)
+            SELECT s.queue_id, s.delivery_id, int8multirange(int8range(s.after_seq + 1, s.last_seq + 1)), s.last_seq - s.after_seq, 5, 1,
+                   clock_timestamp() + $4 FROM saved s
+            RETURNING __SCHEMA__.__PREFIX___kafka_queue_receipt_prefix(d.queue_id, d.id, d.ctid) AS prefix
+        )
+        SELECT d.prefix || r.seq, (SELECT busy.partition_id FROM busy), r.seq - 1, r.key, r.value, r.headers, 5, 1 FROM delivered d, records r;
+        GET DIAGNOSTICS received = ROW_COUNT;
+        IF received = max_records THEN
+            RETURN;
+        END IF;
+        max_records := max_records - received;
+    END IF;
+    SELECT t AS topic, ARRAY(SELECT generate_series(0, t.partition_count - 1)) AS partitions, __SCHEMA__.__PREFIX___kafka_queue_has_priorities(t) AS has_priorities,
            EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = $1 AND q.topic_id = t.id AND q.partition_id = -1) AS is_registered
-      INTO source
-      FROM __SCHEMA__.__PREFIX___topic t, LATERAL (SELECT ARRAY(SELECT generate_series(0, t.partition_count - 1)) AS partitions OFFSET 0) p
-     WHERE t.topic_name = $2 AND t.kafka_deleted_at IS NULL;
+      INTO source FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = $2 AND t.kafka_deleted_at IS NULL;
     IF (source.is_registered AND max_records > 0 AND visibility_timeout > '0' AND visibility_timeout <= '100 years') IS NOT TRUE THEN
         PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_reader(consumer_group, topic, FOUND, max_records);
         PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_interval('visibility_timeout', visibility_timeout, '1 microsecond');
@@ -93,12 +129,12 @@ BEGIN
                 OFFSET 0) r
          GROUP BY 1 ORDER BY 1
     LOOP
-        IF seqs IS NULL OR prefix !~ '^[0-9a-f]{1,15}[.][0-9a-f]{1,15}[.][0-9]{1,9}[.][0-9]{1,4}$' THEN
+        IF seqs IS NULL OR prefix !~ '^[0-9]{1,18}[.][0-9]{1,18}[.][0-9]{1,9}[.][0-9]{1,4}$' THEN
             RAISE EXCEPTION 'invalid receipt %', coalesce('"' || left(prefix, 100) || '"', 'NULL') USING ERRCODE = 'invalid_parameter_value',
                 HINT = 'Pass the receipt column that __PREFIX___receive returned, or an array of such values.';
         END IF;
-        queue_id := ('x' || lpad(split_part(prefix, '.', 1), 16, '0'))::bit(64)::bigint;
-        delivery_id := ('x' || lpad(split_part(prefix, '.', 2), 16, '0'))::bit(64)::bigint;
+        queue_id := split_part(prefix, '.', 1);
+        delivery_id := split_part(prefix, '.', 2);
         location := ('(' || split_part(prefix, '.', 3) || ',' || split_part(prefix, '.', 4) || ')')::tid;
         RETURN NEXT;
     END LOOP;
@@ -120,12 +156,29 @@ SET enable_incremental_sort = off
 SET jit = off
 AS $$
 DECLARE
+    receipts CONSTANT text[] := CASE WHEN pg_typeof(receipt) = 'text[]'::regtype THEN receipt::text[] ELSE ARRAY[receipt::text] END;
+    prefix   CONSTANT text := split_part(receipts[1], ':', 1) || ':';
     parsed   record;
-    delivery __SCHEMA__.__PREFIX___kafka_queue_delivery;
-    records  int := 0;
+    records  int;
 BEGIN
+    -- The receipts of a whole delivery, in order, need no parsing.
+    IF current_setting('transaction_isolation') = 'read committed' AND prefix COLLATE "C" ~ '^[0-9]{1,18}[.][0-9]{1,18}[.]' THEN
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_delivery d
+         WHERE d.queue_id = split_part(prefix, '.', 1)::bigint AND d.id = split_part(prefix, '.', 2)::bigint
+           AND d.records = cardinality(receipts)
+           AND receipts COLLATE "C" = ARRAY(SELECT prefix || generate_series(lower(d.seqs), lower(d.seqs) + d.records - 1))
+           AND upper(d.seqs) - lower(d.seqs) = d.records
+        RETURNING d.queue_id, d.id, d.records INTO parsed;
+        IF FOUND THEN
+            IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r WHERE r.queue_id = parsed.queue_id AND r.delivery_id = parsed.id) THEN
+                PERFORM __SCHEMA__.__PREFIX___kafka_queue_delete_receipts(parsed.queue_id, parsed.id);
+            END IF;
+            RETURN parsed.records;
+        END IF;
+    END IF;
+    records := 0;
     FOR parsed IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt) LOOP
-        delivery := __SCHEMA__.__PREFIX___kafka_queue_settle(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs);
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_settle(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs);
         records := records + __SCHEMA__.__PREFIX___kafka_queue_size(parsed.seqs);
     END LOOP;
     RETURN records;

@@ -40,7 +40,7 @@ CREATE TABLE IF NOT EXISTS __SCHEMA__.__PREFIX___kafka_queue_state (
     cursors        bigint[]    NOT NULL,
     -- Includes the ID of every row that the queue has in kafka_queue_delivery.
     deliveries     bigint[]    NOT NULL DEFAULT '{}',
-    -- Virtual finish times of the priority bands; NULL until the topic has priorities.
+    -- Virtual finish times of the priority bands; NULL if the topic had no priorities at the latest acquisition.
     band_times     float8[],
     PRIMARY KEY (queue_id, generation)
 ) WITH (fillfactor = 50, autovacuum_vacuum_threshold = 500, autovacuum_vacuum_scale_factor = 0.02);
@@ -86,6 +86,9 @@ CREATE TABLE IF NOT EXISTS __SCHEMA__.__PREFIX___kafka_queue_waiting (
 
 CREATE INDEX IF NOT EXISTS __PREFIX___kafka_queue_waiting_due
     ON __SCHEMA__.__PREFIX___kafka_queue_waiting (queue_id, priority, due_at, first_seq);
+
+CREATE INDEX IF NOT EXISTS __PREFIX___kafka_queue_waiting_imported
+    ON __SCHEMA__.__PREFIX___kafka_queue_waiting (queue_id) WHERE is_imported;
 
 -- Records that were rejected or reached the delivery limit. dead_letter_topic_id is NULL if no dead letter was written.
 CREATE TABLE IF NOT EXISTS __SCHEMA__.__PREFIX___kafka_queue_dead (
