@@ -1,7 +1,7 @@
 //! The assignor of share groups, which can give a partition to several members (KIP-932).
 //!
-//! With `m` members and `p` partitions, each partition gets up to `ceil(m / p)` members and at least one, and each
-//! member gets at least one partition. If the members' subscriptions differ, that applies to each topic separately.
+//! With `m` members and `p` partitions, each partition gets `ceil(m / p)` members, and each member gets at least one
+//! partition. If the members' subscriptions differ, that applies to each topic separately.
 
 use std::{
     cmp::Reverse,
@@ -46,8 +46,8 @@ fn spread(topics: &TopicSet, members: &[&Subscriber<'_>]) -> Vec<BTreeSet<Partit
         .collect();
     let quotas = quotas(&previous, sharing * member_counts.len());
 
-    for ((target, previous), quota) in targets.iter_mut().zip(previous).zip(&quotas) {
-        for partition in previous {
+    for ((target, previous), quota) in targets.iter_mut().zip(&previous).zip(&quotas) {
+        for &partition in previous {
             if let Some(count) = member_counts.get_mut(&partition).filter(|it| **it < sharing && target.len() < *quota)
             {
                 *count += 1;
@@ -66,7 +66,23 @@ fn spread(topics: &TopicSet, members: &[&Subscriber<'_>]) -> Vec<BTreeSet<Partit
             target.extend(vacancy.and_then(|position| vacancies.remove(position)));
         }
     }
+    for vacancy in vacancies {
+        let member = targets.iter().zip(&quotas).position(|(target, quota)| target.len() < *quota);
+        member.into_iter().for_each(|member| exchange(&mut targets, &previous, member, vacancy));
+    }
     targets
+}
+
+/// Fills a vacancy of a partition that `member` already has. Another member takes it, and gives `member` one of its own
+/// partitions, preferably one that it did not have before.
+fn exchange(targets: &mut [BTreeSet<Partition>], previous: &[Vec<Partition>], member: usize, vacancy: Partition) {
+    let others = targets.iter().enumerate().filter(|(_, target)| !target.contains(&vacancy));
+    let offers = others.flat_map(|(other, target)| target.difference(&targets[member]).map(move |it| (other, *it)));
+    if let Some((other, partition)) = offers.min_by_key(|(other, partition)| previous[*other].contains(partition)) {
+        targets[other].remove(&partition);
+        targets[other].insert(vacancy);
+        targets[member].insert(partition);
+    }
 }
 
 /// Divides `total` evenly. The remainder goes to the members that had the most partitions, so that they keep them.
@@ -115,9 +131,8 @@ mod tests {
                 let (smallest, largest) = (sizes.first().unwrap(), sizes.last().unwrap());
                 assert!(*smallest >= 1 && largest - smallest <= 1, "{targets:?}");
                 assert_eq!(counts.len(), partitions as usize, "{targets:?}");
-                assert!(counts.values().all(|count| *count <= members.div_ceil(counts.len())), "{targets:?}");
-                let again = reassign(&vec![&subscription; members], &targets);
-                assert!(targets.iter().zip(&again).all(|(before, after)| before.is_subset(after)), "{targets:?}");
+                assert!(counts.values().all(|count| *count == members.div_ceil(counts.len())), "{targets:?}");
+                assert_eq!(reassign(&vec![&subscription; members], &targets), targets);
             }
         }
     }
