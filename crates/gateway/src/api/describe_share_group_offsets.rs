@@ -3,7 +3,10 @@
 //! Any gateway serves any group, including one that only SQL workers use. As in Kafka, an unknown group, topic or
 //! partition has the start offset -1 and no error.
 
-use std::{collections::HashMap, iter};
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    iter,
+};
 
 use futures::FutureExt;
 use kafka_protocol::{
@@ -66,7 +69,7 @@ fn failed(group_id: &GroupId, code: ErrorCode) -> ResponseGroup {
 async fn describe(ctx: &RequestContext, group: &RequestGroup) -> Result<Vec<ResponseTopic>, ApiError> {
     ctx.client().authorize(Operation::Describe, Resource::Group(&group.group_id))?;
     let offsets = start_offsets(ctx, &group.group_id).await?;
-    let all: Vec<RequestTopic> = offsets.chunk_by(|a, b| a.topic == b.topic).map(request_for).collect();
+    let all = if group.topics.is_none() { all_partitions(ctx, &group.group_id, &offsets).await } else { Vec::new() };
     let requested = group.topics.as_ref().unwrap_or(&all);
     let topics = ctx.resolve(Operation::Describe, requested.iter().map(|it| TopicRef::Name(&it.topic_name))).await?;
     let leader_epoch = leader_epoch::present(ctx, iter::empty()).await?;
@@ -104,9 +107,22 @@ async fn start_offsets(ctx: &RequestContext, group_id: &str) -> Result<Vec<Start
     Ok(ctx.shared.store.queues.start_offsets(group_id).await?)
 }
 
-/// The request for these offsets, which belong to one topic.
-fn request_for(offsets: &[StartOffset]) -> RequestTopic {
-    let name = offsets.first().map(|offset| offset.topic.clone()).unwrap_or_default();
-    let partitions = offsets.iter().map(|offset| offset.partition.partition_id);
-    RequestTopic::default().with_topic_name(TopicName(text(name))).with_partitions(partitions.collect())
+/// The partitions that have a start offset. The coordinator adds those that are assigned but were never fetched.
+async fn all_partitions(ctx: &RequestContext, group_id: &str, offsets: &[StartOffset]) -> Vec<RequestTopic> {
+    let mut topics: BTreeMap<String, BTreeSet<i32>> = BTreeMap::new();
+    for offset in offsets {
+        topics.entry(offset.topic.clone()).or_default().insert(offset.partition.partition_id);
+    }
+    let coordinator = &ctx.shared.coordinator;
+    if coordinator.is_share_group(group_id)
+        && let Ok(Ok(group)) = coordinator.describe_share_group(group_id).await
+    {
+        for (_, name, indexes) in group.members.into_iter().flat_map(|member| member.assignment) {
+            topics.entry(name).or_default().extend(indexes);
+        }
+    }
+    let request = |(name, indexes)| {
+        RequestTopic::default().with_topic_name(TopicName(text(name))).with_partitions(Vec::from_iter(indexes))
+    };
+    topics.into_iter().map(request).collect()
 }

@@ -126,6 +126,8 @@ async fn only_the_offsets_of_an_empty_share_group_can_change() {
     assert_eq!(position(&mut client, "g", Some("orders")).await, Some((0, 4, 1)));
     assert_eq!(position(&mut client, "g", Some("unknown")).await, Some((0, -1, -1)));
     assert_eq!(position(&mut client, "simple", None).await, None);
+    assert_eq!(client.call(1, join("new", "a", "orders")).await.error_code, 0);
+    assert_eq!(position(&mut client, "new", None).await, Some((0, -1, -1)), "assigned, but never fetched");
 
     assert_eq!(client.call(1, heartbeat("g", "a", -1)).await.error_code, 0);
     for code in [0, UNKNOWN_TOPIC] {
