@@ -14,6 +14,7 @@ pub(crate) mod offsets;
 mod properties;
 mod sasl;
 pub(crate) mod scram;
+mod share_groups;
 mod tls;
 
 use std::{

@@ -9,6 +9,7 @@ mod console_producer;
 mod consumer_groups;
 mod cub;
 mod get_offsets;
+mod share_groups;
 mod shared;
 mod topics;
 
@@ -24,5 +25,6 @@ pub(crate) const TOOLS: &[&Tool] = &[
     &console_producer::TOOL,
     &consumer_groups::TOOL,
     &get_offsets::TOOL,
+    &share_groups::TOOL,
     &topics::TOOL,
 ];

@@ -1,11 +1,11 @@
 //! `kafka-consumer-groups`.
 
-mod delete;
+pub(super) mod delete;
 mod describe;
 mod group;
 mod plan_file;
-mod reset;
-mod table;
+pub(super) mod reset;
+pub(super) mod table;
 mod timestamps;
 
 use std::{process::ExitCode, time::Duration};
@@ -142,7 +142,7 @@ fn list(client: &mut Client, args: &Args) -> Result<()> {
 }
 
 /// The names among `known` that the option lists, or all of them if it has no value.
-fn filter(args: &Args, option: &str, known: &[&'static str]) -> Result<Vec<&'static str>> {
+pub(super) fn filter(args: &Args, option: &str, known: &[&'static str]) -> Result<Vec<&'static str>> {
     let Some(list) = args.value(option).filter(|list| !list.is_empty()) else { return Ok(known.to_vec()) };
     let find = |name: &str| {
         let invalid = || Error::Usage(format!("invalid --{option} '{name}': expected one of {}", known.join(", ")));

@@ -10,7 +10,7 @@ use crate::process::{BINARY, Files, Process, Tools, run};
 async fn every_listed_tool_runs_through_a_link_with_or_without_sh() {
     let files = Files::new();
     let names = run("--list").await.success();
-    assert_eq!(names.lines().count(), 10);
+    assert_eq!(names.lines().count(), 11);
     for name in names.lines() {
         for suffix in ["", ".sh"] {
             let link = files.path().join(format!("{name}{suffix}"));

@@ -10,3 +10,4 @@ mod consumer_protocol;
 mod invocation;
 mod process;
 mod security;
+mod share_groups;

@@ -1,6 +1,6 @@
 //! `kafka-consumer-groups --delete` and `--delete-offsets`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kafka_protocol::messages::{
     DeleteGroupsRequest, OffsetDeleteRequest,
@@ -22,23 +22,31 @@ use crate::{
 };
 
 pub(super) fn groups(client: &mut Client, args: &Args) -> Result<()> {
+    each_group("consumer", group::selected(client, args)?, |id| group(client, id));
+    Ok(())
+}
+
+pub(crate) fn group(client: &mut Client, id: &str) -> Result<()> {
+    let request = DeleteGroupsRequest::default().with_groups_names(vec![text(id)]);
+    client.retry(|client| check(single(client.call_coordinator(id, &request)?.results)?.error_code))
+}
+
+/// Calls `delete` for each group, and prints the results. `kind` is the type of the groups.
+pub(crate) fn each_group(kind: &str, ids: BTreeSet<String>, mut delete: impl FnMut(&str) -> Result<()>) {
     let (mut deleted, mut failures) = (Vec::new(), Vec::new());
-    for id in group::selected(client, args)? {
-        let request = DeleteGroupsRequest::default().with_groups_names(vec![text(&id)]);
-        match client.retry(|client| check(single(client.call_coordinator(&id, &request)?.results)?.error_code)) {
+    for id in ids {
+        match delete(&id) {
             Ok(()) => deleted.push(format!("'{id}'")),
             Err(error) => failures.push(format!("* Group '{id}' could not be deleted due to: {}", error.with_class())),
         }
     }
     if failures.is_empty() {
-        outln!("Deletion of requested consumer groups ({}) was successful.", deleted.join(", "));
-        return Ok(());
+        return outln!("Deletion of requested {kind} groups ({}) was successful.", deleted.join(", "));
     }
-    outln!("\nError: Deletion of some consumer groups failed:\n{}", failures.join("\n"));
+    outln!("\nError: Deletion of some {kind} groups failed:\n{}", failures.join("\n"));
     if !deleted.is_empty() {
-        outln!("\nThese consumer groups were deleted successfully: {}", deleted.join(", "));
+        outln!("\nThese {kind} groups were deleted successfully: {}", deleted.join(", "));
     }
-    Ok(())
 }
 
 pub(super) fn offsets(client: &mut Client, args: &Args) -> Result<()> {

@@ -8,7 +8,7 @@ use crate::{
 };
 
 /// The new offsets of each group.
-pub(super) type Plan = BTreeMap<String, Offsets>;
+pub(crate) type Plan = BTreeMap<String, Offsets>;
 
 pub(super) fn format(plan: &Plan, with_group: bool) -> String {
     let mut text = String::new();

@@ -1,4 +1,4 @@
-//! `kafka-consumer-groups --reset-offsets` (KIP-122).
+//! `kafka-consumer-groups --reset-offsets` (KIP-122). `kafka-share-groups` computes its offsets here too.
 
 use wire::ErrorCode;
 
@@ -22,7 +22,7 @@ use crate::{
 const TARGETS: &[&str] =
     &["to-earliest", "to-latest", "to-current", "to-offset", "shift-by", "to-datetime", "by-duration", "from-file"];
 
-enum Target {
+pub(crate) enum Target {
     /// Milliseconds since the Unix epoch, [`EARLIEST`] or [`LATEST`].
     Timestamp(i64),
     Current,
@@ -33,28 +33,29 @@ enum Target {
 
 pub(super) fn run(client: &mut Client, args: &Args) -> Result<()> {
     let only_group = if args.values("group").len() == 1 { args.value("group") } else { None };
-    let target = target(args, only_group)?;
+    let target = target(args, TARGETS, only_group)?;
     if !args.has("dry-run") && !args.has("execute") {
         errln!("WARN: No action will be performed as the --execute option is missing.");
     }
     let mut plan = Plan::new();
     for id in group::selected(client, args)? {
-        let offsets = if is_inactive(client, &id)? { new_offsets(client, args, &id, &target)? } else { Offsets::new() };
+        let mut offsets = Offsets::new();
+        if is_inactive(client, &id)? {
+            let committed: Offsets = client.committed_offsets(&id)?.into_iter().map(|(p, c)| (p, c.offset)).collect();
+            offsets = new_offsets(client, args, &id, &target, committed.keys().cloned().collect(), &committed)?;
+        }
         if args.has("execute") {
             client.commit_offsets(&id, &offsets)?;
         }
         plan.insert(id, offsets);
     }
-    if args.has("export") {
-        outln!("{}", plan_file::format(&plan, only_group.is_none()));
-    } else {
-        print(&plan);
-    }
+    print(args, &plan, only_group.is_none());
     Ok(())
 }
 
-fn target(args: &Args, only_group: Option<&str>) -> Result<Target> {
-    let name = args.exactly_one(TARGETS)?;
+/// `names` are the tool's options for targets.
+pub(crate) fn target(args: &Args, names: &[&'static str], only_group: Option<&str>) -> Result<Target> {
+    let name = args.exactly_one(names)?;
     if name != "from-file" {
         args.only_with("reset-offsets", &["all-topics", "topic"])?;
     }
@@ -87,11 +88,18 @@ fn is_inactive(client: &mut Client, id: &str) -> Result<bool> {
     Ok(is_inactive)
 }
 
-fn new_offsets(client: &mut Client, args: &Args, id: &str, target: &Target) -> Result<Offsets> {
-    let committed: Offsets = client.committed_offsets(id)?.into_iter().map(|(p, c)| (p, c.offset)).collect();
+/// `--all-topics` selects the partitions in `all`.
+pub(crate) fn new_offsets(
+    client: &mut Client,
+    args: &Args,
+    id: &str,
+    target: &Target,
+    all: Vec<TopicPartition>,
+    committed: &Offsets,
+) -> Result<Offsets> {
     let mut partitions = Vec::new();
     if args.has("all-topics") {
-        partitions.extend(committed.keys().cloned());
+        partitions = all;
     } else {
         for value in args.values("topic") {
             partitions.extend(group::partitions(client, value)?);
@@ -145,7 +153,10 @@ fn clamp(client: &mut Client, mut offsets: Offsets) -> Result<Offsets> {
     Ok(offsets)
 }
 
-fn print(plan: &Plan) {
+pub(crate) fn print(args: &Args, plan: &Plan, exports_group: bool) {
+    if args.has("export") {
+        return outln!("{}", plan_file::format(plan, exports_group));
+    }
     if plan.is_empty() {
         return outln!();
     }

@@ -3,7 +3,7 @@
 use crate::output::join;
 
 #[derive(Clone, Copy)]
-pub(super) enum Column {
+pub(crate) enum Column {
     /// A title and a width that longer cells overflow.
     Fixed(&'static str, usize),
     /// A title and a minimum width that grows to the longest cell.
@@ -12,12 +12,12 @@ pub(super) enum Column {
 }
 
 impl Column {
-    pub(super) fn when(self, is_shown: bool) -> Column {
+    pub(crate) fn when(self, is_shown: bool) -> Column {
         if is_shown { self } else { Column::Hidden }
     }
 }
 
-pub(super) fn format<const N: usize>(columns: [Column; N], rows: &[[String; N]]) -> String {
+pub(crate) fn format<const N: usize>(columns: [Column; N], rows: &[[String; N]]) -> String {
     let mut lines = vec![Vec::new(); rows.len() + 1];
     for (index, column) in columns.into_iter().enumerate() {
         let cells = rows.iter().map(|row| row[index].as_str());
@@ -34,6 +34,6 @@ pub(super) fn format<const N: usize>(columns: [Column; N], rows: &[[String; N]])
 }
 
 /// A cell whose value may be missing.
-pub(super) fn or_dash(value: Option<impl ToString>) -> String {
+pub(crate) fn or_dash(value: Option<impl ToString>) -> String {
     value.map(|value| value.to_string()).filter(|text| !text.is_empty()).unwrap_or_else(|| "-".to_owned())
 }
