@@ -14,6 +14,7 @@ mod logging;
 mod maintain;
 mod migrate;
 mod output;
+mod redrive;
 mod reference;
 mod serve;
 mod service_links;
@@ -87,6 +88,7 @@ fn run_command(command: Command, kafka: KafkaConfig) -> Result<(), Failure> {
         Command::Topics(options) => runtime.block_on(topics::run(options)),
         Command::Lag(options) => runtime.block_on(lag::run(options)),
         Command::Top(database) => runtime.block_on(top::run(database)),
+        Command::Redrive(options) => runtime.block_on(redrive::run(options)),
         Command::Users(options) => runtime.block_on(users::run(options)),
         Command::Health(options) => runtime.block_on(health::run(options)),
         Command::CreateTemplate { dir } => local_postgres::create_template(&dir).map_err(Failure::failed),

@@ -17,6 +17,7 @@ use crate::{
     kafka_config::{self, Defaults, KafkaConfig, Options, Sources},
     logging::{self, LogFormat},
     maintain::MaintainOptions,
+    redrive::RedriveOptions,
     standalone::StandaloneOptions,
 };
 
@@ -93,6 +94,11 @@ pub(crate) enum Command {
     ///
     /// If standard output is not a terminal, the command samples for two seconds, prints the result and exits.
     Top(PostgresConfig),
+    /// Return dead records to their queues
+    ///
+    /// A record that is still in its topic becomes ready again for its group alone. An expired record is published
+    /// again if its dead letter has a copy. If the command is interrupted, run it again to continue.
+    Redrive(RedriveOptions),
     /// List SASL users, set a password or delete a user
     ///
     /// The passwords apply to SCRAM and PLAIN. `kafka-configs` manages the same credentials.
@@ -283,6 +289,7 @@ fn check(cli: &Cli) -> Result<(), Failure> {
         | Command::Convert(_)
         | Command::Topics(_)
         | Command::Lag(_)
+        | Command::Redrive(_)
         | Command::Top(_)
         | Command::Users(_)
         | Command::Health(_)

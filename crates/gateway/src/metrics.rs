@@ -123,6 +123,7 @@ impl Collector for Scrape {
         self.records(text)?;
         self.partitions(text)?;
         self.groups(text)?;
+        self.queues(text)?;
         self.postgres(text)?;
         self.clients(text)?;
         self.reading.usage.iter().try_for_each(|usage| tables(text, usage))
@@ -214,6 +215,20 @@ impl Scrape {
         text.gauge(defs::CONSUMERGROUP_AHEAD, ahead)
     }
 
+    fn queues(&self, text: &mut Text) -> fmt::Result {
+        let queues = || self.reading.queues.iter().flatten();
+        let records = queues().flat_map(|queue| {
+            let labels = |state| [("consumergroup", queue.group.as_str()), ("topic", &queue.topic), ("state", state)];
+            [("ready", queue.ready), ("in_flight", queue.in_flight), ("delayed", queue.delayed), ("dead", queue.dead)]
+                .map(|(state, count)| (labels(state), count))
+        });
+        text.gauge(defs::QUEUE_RECORDS, records)?;
+        let ages = queues().map(|queue| {
+            ([("consumergroup", queue.group.as_str()), ("topic", &queue.topic)], queue.oldest_age.as_secs_f64())
+        });
+        text.gauge(defs::QUEUE_OLDEST_SECONDS, ages)
+    }
+
     /// Under the names that clients have for them, beside which those of the gateway stay what they are.
     fn clients(&self, text: &mut Text) -> fmt::Result {
         let is_ours = |name: &str| ["kafka_", "pgqueue_gateway_", "process_"].iter().any(|ours| name.starts_with(ours));
@@ -241,6 +256,7 @@ impl Scrape {
             ("ends", reading.ends.is_some()),
             ("groups", reading.groups.is_some()),
             ("lag", reading.lag.is_some()),
+            ("queues", reading.queues.is_some()),
             ("tables", reading.usage.is_some()),
         ];
         let read = read.map(|(part, is_there)| ([("part", part)], i32::from(is_there)));

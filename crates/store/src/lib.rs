@@ -50,8 +50,8 @@ pub use log::{
 pub use offset::{Offset, Seq};
 pub use partition::PartitionKey;
 pub use queue::{
-    AcknowledgeError, AcknowledgeType, Acknowledgements, AcquireRequest, AcquiredRun, Exchanged, Queues, ShareMember,
-    SharePosition, StartOffset,
+    AcknowledgeError, AcknowledgeType, Acknowledgements, AcquireRequest, AcquiredRun, Exchanged, QueueDepth,
+    QueueSweeper, Queues, Redrive, RedriveRequest, Redriven, ShareMember, SharePosition, StartOffset, WakeUps,
 };
 pub use record::{PayloadCompression, STORAGE_FORMAT, Schedule, Scheduling, StorageFormat};
 pub use recovery::Recovery;

@@ -20,7 +20,7 @@ use crate::{
     log::{Log, LogEnd},
     offset::Offset,
     partition::PartitionKey,
-    queue::Queues,
+    queue::{QueueSweeper, Queues, Redrive, WakeUps},
     recovery::Recovery,
     retention::{Removed, Retention},
     schema::Schema,
@@ -34,6 +34,9 @@ pub struct Store {
     pub log: Log,
     pub groups: Groups,
     pub queues: Queues,
+    pub queue_sweeper: QueueSweeper,
+    pub redrive: Redrive,
+    pub wake_ups: WakeUps,
     pub cluster: Cluster,
     pub catalog: Catalog,
     pub recovery: Recovery,
@@ -75,6 +78,9 @@ impl Store {
         let forgetful = log.clone();
         let conversion = Conversion::new(db.clone());
         Ok(Store {
+            queue_sweeper: QueueSweeper::new(db.clone()),
+            redrive: Redrive::new(db.clone()),
+            wake_ups: WakeUps::new(db.clone(), log.clone()),
             log,
             groups,
             queues: Queues::new(db.clone()),

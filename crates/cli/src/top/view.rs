@@ -162,6 +162,7 @@ mod tests {
             stable_end: Offset::new(*written),
             unread_for: None,
             skips_batches: false,
+            queue_lag: None,
         };
         let at = start + Duration::from_secs(second);
         Sample { at, topics: written.iter().map(topic).collect(), lag: written.iter().map(lag).collect() }

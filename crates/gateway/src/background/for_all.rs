@@ -20,7 +20,7 @@ use crate::{
 
 const SLOT: i32 = 0;
 
-pub(super) const FOR_ALL: [Periodic<Shared>; 9] = [
+pub(super) const FOR_ALL: [Periodic<Shared>; 12] = [
     Periodic {
         name: "maintain the time partitions",
         // A look costs little, and without a time partition for now nothing can be written.
@@ -89,7 +89,47 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 9] = [
         wake: never,
         run: |shared| Box::pin(async move { advance_sequences(&shared).await.map(|()| Next::InTime) }),
     },
+    Periodic {
+        name: "notify SQL workers of ready records",
+        // An upper limit; `wake` sets the pace.
+        period: |_| Duration::from_secs(4),
+        turn: slot_is_owned,
+        wake: |shared| Box::pin(shared.store.wake_ups.poll_is_due()),
+        run: |shared| Box::pin(async move { shared.store.wake_ups.poll().await.map(|()| Next::InTime) }),
+    },
+    Periodic {
+        // Not part of retention, so `--maintenance off` does not apply.
+        name: "sweep the queues",
+        period: |_| Duration::from_secs(1),
+        turn: slot_is_owned,
+        wake: never,
+        run: |shared| Box::pin(sweep_queues(shared)),
+    },
+    Periodic {
+        name: "remove dead records that can no longer be redriven",
+        period: |shared| Duration::from_millis(shared.config.maintenance.log_retention_check_interval_ms),
+        turn: slot_is_owned,
+        wake: never,
+        run: |shared| Box::pin(purge_dead_records(shared)),
+    },
 ];
+
+async fn sweep_queues(shared: Arc<Shared>) -> Result<Next, StoreError> {
+    if shared.store.wake_ups.may_have_queues() {
+        shared.store.queue_sweeper.sweep().await?;
+    }
+    Ok(Next::InTime)
+}
+
+async fn purge_dead_records(shared: Arc<Shared>) -> Result<Next, StoreError> {
+    if shared.store.wake_ups.may_have_queues() {
+        match shared.store.queue_sweeper.purge_dead().await? {
+            0 => {}
+            records => info!(records, "removed dead records that can no longer be redriven"),
+        }
+    }
+    Ok(Next::InTime)
+}
 
 async fn log_retention_warnings(shared: Arc<Shared>) -> Result<Next, StoreError> {
     for warning in shared.store.retention.warnings().await? {

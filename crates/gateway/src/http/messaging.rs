@@ -74,13 +74,14 @@ async fn topic_lag(shared: &Shared, topic: &Topic, group: &str, is_detailed: boo
     let keys: Vec<PartitionKey> = (0..topic.partition_count).map(|index| PartitionKey::new(topic.id, index)).collect();
     let ends = shared.store.log.look_at_ends(&keys).await?;
     let committed = shared.store.groups.lag(Some(&[group])).await?;
-    let committed: HashMap<PartitionKey, i64> =
-        committed.iter().map(|lag| (lag.partition, lag.committed.get())).collect();
+    let committed: HashMap<PartitionKey, (i64, Option<i64>)> =
+        committed.iter().map(|lag| (lag.partition, (lag.committed.get(), lag.queue_lag))).collect();
     let (mut partitions, mut lags) = (BTreeMap::new(), Vec::new());
     for key in keys {
-        let offset = committed.get(&key).copied().unwrap_or_default();
+        let (offset, queue_lag) = committed.get(&key).copied().unwrap_or_default();
         let behind = ends.get(&key).map_or(0, |end| end.high.get()) - offset;
         let ahead_by = (behind < 0).then_some(-behind);
+        let behind = queue_lag.unwrap_or(behind);
         lags.push(if ahead_by.is_some() { STUCK_AHEAD_LAG } else { behind });
         let metadata = ahead_by.map(|_| "STUCK_AHEAD");
         let told = json!({ "offset": offset, "metadata": metadata, "lag": behind.max(0), "aheadBy": ahead_by });

@@ -87,11 +87,18 @@ metrics! {
             "Committed offset of each group that this gateway coordinates, including groups of pgQueue workers";
         CONSUMERGROUP_LAG: Gauge, "kafka_consumergroup_lag", ["consumergroup", "topic", "partition"],
             "Consumer lag: the last stable offset minus the committed offset, excluding offsets before the log start \
-             offset";
+             offset and records that a queue has finished";
         CONSUMERGROUP_LAG_SECONDS: Gauge, "kafka_consumergroup_lag_seconds", ["consumergroup", "topic", "partition"],
             "Age of the oldest record that the group has not committed; 0 if there is no lag";
         CONSUMERGROUP_AHEAD: Gauge, "kafka_consumergroup_ahead", ["consumergroup", "topic", "partition"],
             "Number of offsets by which the committed offset exceeds the log end offset; reported only if it does";
+    }
+    "Queues" {
+        QUEUE_RECORDS: Gauge, "pgqueue_gateway_queue_records", ["consumergroup", "topic", "state"],
+            "Records of each share group or group of SQL workers that this gateway coordinates, by state (ready, \
+             in_flight, delayed or dead)";
+        QUEUE_OLDEST_SECONDS: Gauge, "pgqueue_gateway_queue_oldest_seconds", ["consumergroup", "topic"],
+            "Time since the oldest ready record was stored or its initial delay ended; 0 if no record is ready";
     }
     "PostgreSQL connections and metric queries" {
         POOL_CONNECTIONS: Gauge, "pgqueue_gateway_pool_connections", ["pool", "state"],
@@ -99,8 +106,8 @@ metrics! {
         POOL_CONNECTIONS_MAX: Gauge, "pgqueue_gateway_pool_connections_max", ["pool"],
             "Maximum size of each connection pool, derived from --db-max-connections";
         READING_SUCCESS: Gauge, "pgqueue_gateway_reading_success", ["part"],
-            "1 if the latest PostgreSQL query for a set of metrics (ends, groups, lag or tables) succeeded; 0 if it \
-             failed and those metrics are omitted";
+            "1 if the latest PostgreSQL query for a set of metrics (ends, groups, lag, queues or tables) succeeded; 0 \
+             if it failed and those metrics are omitted";
         READING_DURATION_SECONDS: Gauge, "pgqueue_gateway_reading_duration_seconds", [],
             "Total duration of the latest PostgreSQL queries for metrics";
     }

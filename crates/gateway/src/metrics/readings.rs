@@ -8,7 +8,7 @@ use std::{
 };
 
 use groups::{ClassicGroupState, ConsumerGroupState};
-use store::{Lag, PartitionKey, Store, StoreError, Usage};
+use store::{Lag, PartitionKey, QueueDepth, Store, StoreError, Usage};
 use tokio::{
     sync::{Mutex as AsyncMutex, oneshot},
     time::{Instant, timeout},
@@ -32,6 +32,8 @@ pub(crate) struct Reading {
     pub(crate) all_lag: Option<Vec<Lag>>,
     /// Of the groups that are coordinated here, so that nobody tells of them twice.
     pub(super) lag: Option<Vec<GroupLag>>,
+    /// Of the same groups.
+    pub(super) queues: Option<Vec<QueueDepth>>,
     /// Of the partitions that are led here.
     pub(super) ends: Option<Vec<PartitionEnds>>,
     /// By state, of those that are coordinated here.
@@ -99,14 +101,27 @@ impl Readings {
             let own = all.iter().filter(|lag| self.coordinator.check_owned(&lag.group).is_ok());
             bounded(own.map(GroupLag::from), self.max_series)
         });
+        let queues = match &all_lag {
+            Some(all_lag) => found("queue depths", self.queues(all_lag).await),
+            None => None,
+        };
         Reading {
             all_lag,
+            queues,
             lag,
             ends: found("partition offsets", self.ends().await),
             groups: found("group states", self.groups().await),
             usage: found("table statistics", self.store.schema.usage().await),
             took: Duration::ZERO,
         }
+    }
+
+    async fn queues(&self, all_lag: &[Lag]) -> Result<Vec<QueueDepth>, StoreError> {
+        let mut groups: Vec<&str> =
+            all_lag.iter().filter(|lag| lag.queue_lag.is_some()).map(|lag| lag.group.as_str()).collect();
+        groups.dedup();
+        groups.retain(|group| self.coordinator.check_owned(group).is_ok());
+        Ok(bounded(self.store.queues.depths(&groups).await?.into_iter(), self.max_series))
     }
 
     async fn ends(&self) -> Result<Vec<PartitionEnds>, StoreError> {

@@ -1,6 +1,6 @@
 //! What is told by topic and partition, with a bound on how many there may be.
 
-use store::{Lag, LogEnd, Topic};
+use store::{Lag, LogEnd, QueueDepth, Topic};
 
 /// The label of what is over the bound.
 const OTHER: &str = "other";
@@ -56,6 +56,20 @@ impl Series for PartitionEnds {
     fn join(self, other: Self) -> Self {
         let label = || OTHER.to_owned();
         Self { topic: label(), partition: label(), start: self.start + other.start, end: self.end + other.end }
+    }
+}
+
+impl Series for QueueDepth {
+    fn join(self, other: Self) -> Self {
+        Self {
+            group: OTHER.to_owned(),
+            topic: OTHER.to_owned(),
+            ready: self.ready + other.ready,
+            in_flight: self.in_flight + other.in_flight,
+            delayed: self.delayed + other.delayed,
+            dead: self.dead + other.dead,
+            oldest_age: self.oldest_age.max(other.oldest_age),
+        }
     }
 }
 

@@ -24,7 +24,7 @@ mod tests {
     use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
     use regex::Regex;
-    use store::{LogCounts, OldestSnapshot, PoolUse, TableUsage, TimeCoverage, Usage};
+    use store::{LogCounts, OldestSnapshot, PoolUse, QueueDepth, TableUsage, TimeCoverage, Usage};
     use wire::ErrorCode;
 
     use super::*;
@@ -66,6 +66,7 @@ mod tests {
             reading: Arc::new(Reading {
                 all_lag: None,
                 lag: Some(vec![lag]),
+                queues: Some(vec![QueueDepth::default()]),
                 ends: Some(vec![PartitionEnds { topic: name(), partition: name(), start: 0, end: 0 }]),
                 groups: Some([("Stable", 1)].into()),
                 usage: Some(usage),

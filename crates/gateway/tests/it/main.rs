@@ -37,6 +37,7 @@ mod ordering;
 mod outbox;
 mod partitioner;
 mod password;
+mod queue_upkeep;
 mod racks;
 mod records;
 mod refused;

@@ -137,6 +137,17 @@ tables! {
     kafka_share_acquire,
     kafka_share_acknowledge,
     kafka_share_release,
+    // Views and functions for the upkeep of queues.
+    kafka_queue_lag,
+    kafka_queue_position,
+    kafka_queue_range,
+    kafka_queue_unswept,
+    kafka_queue_sweep,
+    kafka_queue_has_ready,
+    kafka_redrive_targets,
+    kafka_redrive_batch,
+    kafka_redrive_count,
+    kafka_redrive_count_copies,
     // Functions of R__kafka_partman.sql.
     kafka_partman_config,
     kafka_partman_premake,

@@ -3,7 +3,7 @@ use std::{
     time::Duration,
 };
 
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 use super::{
     append::Batcher,
@@ -37,9 +37,13 @@ pub(super) struct State {
     pub(super) tail: TailCache,
     pub(super) ahead: ReadAhead,
     pub(super) hints: PendingHints,
+    /// [`Log::changed_topics`]
+    pub(super) changed: PendingHints,
     pub(super) counters: Counters,
     /// [`Log::inserted`]
     pub(super) inserted: Notify,
+    /// [`Log::insert_count`]
+    pub(super) insert_count: watch::Sender<u64>,
     /// [`Log::give_up_locks_after`]
     pub(super) lock_limit: OnceLock<Duration>,
 }
@@ -55,8 +59,10 @@ impl Log {
             tail: TailCache::new(db.config().tail_cache_bytes as usize),
             ahead: ReadAhead::default(),
             hints: PendingHints::default(),
+            changed: PendingHints::default(),
             counters: Counters::default(),
             inserted: Notify::new(),
+            insert_count: watch::Sender::new(0),
             lock_limit: OnceLock::new(),
         };
         Log { db, cluster, transactions, recovery, state: Arc::new(state) }

@@ -5,7 +5,7 @@
 //! serialise all commits of the server. It says only where to look: the answer comes from the tables,
 //! and what a lost hint would have told is found by the next tick ([`crate::log::watch`]).
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use sqlx::postgres::PgListener;
 use tokio::time::{sleep, timeout};
@@ -74,10 +74,16 @@ fn has_others(leadership: Option<&Arc<Leadership>>) -> bool {
 impl Log {
     /// The end or the start of a log has moved: other gateways may have readers that wait for it.
     pub(super) fn hint(&self, partition: PartitionKey) {
+        self.state.changed.add(partition);
         if !has_others(self.cluster.leadership().as_ref()) {
             return;
         }
         self.state.hints.add(partition);
+    }
+
+    /// Waits until this gateway has changed a log, and returns the IDs of the topics changed since the last call.
+    pub(crate) async fn changed_topics(&self) -> BTreeSet<i64> {
+        self.state.changed.take().await.iter().map(|partition| partition.topic_id).collect()
     }
 
     /// Sends and hears hints while other gateways live; run it once per gateway, beside

@@ -110,6 +110,23 @@ impl Log {
         self.state.inserted.notified().await;
     }
 
+    /// Polls for inserts during the next seconds, as if a fetch were waiting.
+    pub(crate) fn follow_inserts(&self) {
+        self.state.waiters.note_wait();
+        self.state.waiters.begin([]);
+    }
+
+    /// The number of polls after which new rows may have been visible.
+    pub(crate) fn insert_count(&self) -> u64 {
+        *self.state.insert_count.borrow()
+    }
+
+    /// Resolves when [`Log::insert_count`] differs from `count`.
+    pub(crate) async fn inserted_since(&self, count: u64) {
+        // The log owns the sender, so the channel is never closed.
+        let _ = self.state.insert_count.subscribe().wait_for(|current| *current != count).await;
+    }
+
     async fn watch_forever(&self) {
         let mut insert_watch = InsertWatch { last_id: -1, settling: Settling::Drawn, busy_at: Instant::now() };
         let mut failures: u32 = 0;
@@ -143,6 +160,7 @@ impl Log {
         let look = insert_watch.look(self.inserts().await?);
         if look != Look::No {
             self.state.inserted.notify_one();
+            self.state.insert_count.send_modify(|count| *count += 1);
         }
         if look == Look::YesAndMark {
             insert_watch.settling = Settling::Until(self.new_transaction_id().await?);

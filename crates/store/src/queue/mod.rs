@@ -1,12 +1,21 @@
 //! The delivery state of share groups and SQL workers (docs/design/queues.md). Only SQL functions change it.
 
+mod depths;
 mod handle;
 mod offsets;
+mod readiness;
+mod redrive;
 mod share;
+mod sweep;
+mod wake_ups;
 
+pub use depths::QueueDepth;
 pub use handle::Queues;
 pub use offsets::StartOffset;
+pub use redrive::{Redrive, RedriveRequest, Redriven};
 pub use share::{
     AcknowledgeError, AcknowledgeType, Acknowledgements, AcquireRequest, AcquiredRun, Exchanged, ShareMember,
     SharePosition,
 };
+pub use sweep::QueueSweeper;
+pub use wake_ups::WakeUps;

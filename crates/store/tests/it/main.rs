@@ -8,6 +8,7 @@ mod catalog;
 mod compaction;
 mod configs;
 mod conversion;
+mod dead_queue;
 mod deleted_records;
 mod deleted_rows;
 mod ends;
@@ -29,8 +30,10 @@ mod pgqueue;
 mod pool;
 mod privileges;
 mod producers;
+mod queue_sweep;
 mod read;
 mod records;
+mod redrive;
 mod refused;
 mod registrations;
 mod replication;
@@ -50,6 +53,7 @@ mod texts;
 mod time_partitions;
 mod transactions;
 mod usage;
+mod views;
 
 use sqlx::{AssertSqlSafe, PgConnection};
 

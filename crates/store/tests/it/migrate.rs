@@ -7,7 +7,7 @@ use testkit::TestDatabase;
 use crate::{ADVISORY_LOCKS, number, run, texts};
 
 pub const DATAHUB_MADE: &str = include_str!("sql/datahub_made.sql");
-pub const SCRIPTS: [&str; 65] = [
+pub const SCRIPTS: [&str; 67] = [
     "V001__pgqueue.sql",
     "V002__gateway.sql",
     "V003__groups.sql",
@@ -72,6 +72,8 @@ pub const SCRIPTS: [&str; 65] = [
     "R__queue_share.sql",
     "R__queue_workers.sql",
     "R__queue_consume.sql",
+    "R__redrive.sql",
+    "R__views.sql",
     "R__privileges.sql",
 ];
 

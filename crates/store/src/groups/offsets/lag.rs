@@ -27,13 +27,16 @@ pub struct Lag {
     pub unread_for: Option<Duration>,
     /// It is one of pgQueue's workers, who see rows only, and the topic has record batches that are stored whole.
     pub skips_batches: bool,
+    /// The unfinished records, if the group uses the partition as a queue and so finishes records out of order.
+    pub queue_lag: Option<i64>,
 }
 
 impl Lag {
     /// Records that can be read, as far as transactions have ended, and are not done.
     #[must_use]
     pub fn records(&self) -> i64 {
-        (self.stable_end.get() - self.committed.max(self.log_start).get()).max(0)
+        let behind = (self.stable_end.get() - self.committed.max(self.log_start).get()).max(0);
+        self.queue_lag.map_or(behind, |unfinished| unfinished.min(behind))
     }
 
     /// How far the group is past the end of the log (STUCK_AHEAD); mostly 0.
@@ -45,6 +48,9 @@ impl Lag {
     fn read(row: &PgRow) -> Result<Lag, StoreError> {
         let seq = |name: &str| Ok::<Seq, StoreError>(Seq::new(row.try_get(name)?));
         let unread_seconds: Option<f64> = row.try_get("unread_seconds")?;
+        let queue_lag: Option<i64> = row.try_get("queue_lag")?;
+        // A queue's committed offset is published with a delay.
+        let unread_seconds = unread_seconds.filter(|_| queue_lag != Some(0));
         Ok(Lag {
             group: original(row.try_get("consumer_group")?),
             topic: row.try_get("topic_name")?,
@@ -55,6 +61,7 @@ impl Lag {
             stable_end: seq("stable_seq")?.offset(),
             unread_for: unread_seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok()),
             skips_batches: row.try_get("skips_batches")?,
+            queue_lag,
         })
     }
 }

@@ -1,4 +1,4 @@
-//! The functions, triggers and tables that the migration scripts declare.
+//! The functions, triggers, tables and views that the migration scripts declare.
 //!
 //! Reading them from the scripts covers every new object without a second list, and excludes other programs' objects whatever
 //! their names. Only statements that start in the first column count, so objects created conditionally in a DO block do not.
@@ -15,6 +15,14 @@ pub(super) struct Declared {
     triggers: Vec<Trigger>,
     /// The gateway's own tables and sequences, without the six tables of pgQueue.
     tables: Vec<String>,
+    /// In script order, in which a view follows the views that it reads.
+    views: Vec<View>,
+}
+
+#[derive(Debug, Serialize)]
+struct View {
+    name: String,
+    definition: String,
 }
 
 #[derive(Debug, Serialize)]
@@ -71,6 +79,9 @@ impl Declared {
                 }
             }
             ["CREATE", "TABLE" | "SEQUENCE", name, ..] => self.tables.push(name.to_owned()),
+            ["CREATE", "VIEW", name, ..] => {
+                self.views.push(View { name: name.to_owned(), definition: statement.to_owned() });
+            }
             _ => {}
         }
     }

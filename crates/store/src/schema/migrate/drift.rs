@@ -1,4 +1,4 @@
-//! Finds and repairs privileges and triggers that differ from the migration scripts (docs/postgres.md).
+//! Finds and repairs privileges, triggers and views that differ from the migration scripts (docs/postgres.md).
 
 use std::time::Duration;
 

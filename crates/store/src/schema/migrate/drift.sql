@@ -11,9 +11,13 @@ WITH functions AS (
            format('ALTER TABLE %s ENABLE %s TRIGGER %I', d.relation, CASE WHEN d.is_always THEN 'ALWAYS' END, d.name) AS enable
       FROM jsonb_to_recordset($1::jsonb->'triggers') AS d(name name, relation text, definition text, is_always boolean)
       LEFT JOIN pg_trigger t ON t.tgrelid = to_regclass(d.relation) AND t.tgname = d.name
+), views AS (
+    SELECT d.view->>'name' AS name, d.view->>'definition' AS definition, d.number
+      FROM jsonb_array_elements($1::jsonb->'views') WITH ORDINALITY d(view, number)
 ), relations AS (
-    SELECT d.name, c.oid, c.relowner, CASE c.relkind WHEN 'S' THEN 'sequence' ELSE 'table' END AS kind, c.relacl
-      FROM jsonb_array_elements_text($1::jsonb->'tables') d(name) JOIN pg_class c ON c.oid = to_regclass(d.name)
+    SELECT d.name, c.oid, c.relowner, CASE c.relkind WHEN 'S' THEN 'sequence' WHEN 'v' THEN 'view' ELSE 'table' END AS kind, c.relacl
+      FROM (SELECT jsonb_array_elements_text($1::jsonb->'tables') UNION ALL SELECT name FROM views) d(name)
+      JOIN pg_class c ON c.oid = to_regclass(d.name)
 )
 SELECT format('PUBLIC can execute function %s, which runs with its owner''s privileges', f.signature) AS description,
        true AS is_unsafe, format('REVOKE EXECUTE ON FUNCTION %s FROM PUBLIC', f.signature) AS repair
@@ -42,6 +46,10 @@ SELECT format('function %s does not set search_path to %s', f.signature, f.searc
   FROM functions f WHERE f.search_path IS NOT NULL
    -- quote_all_identifiers changes how the setting is stored.
    AND 'search_path=' || f.search_path NOT IN (SELECT replace(unnest(f.proconfig), '"', ''))
+UNION
+-- Repairs run in any order, so each also creates the missing views that its view may read.
+SELECT format('view %s is missing', v.name), false, string_agg(v.definition, '; ') OVER (ORDER BY v.number)
+  FROM views v WHERE to_regclass(v.name) IS NULL
 UNION
 SELECT format('trigger %s on %s is missing', t.name, t.relation), true, t.definition || '; ' || t.enable
   FROM triggers t WHERE t.oid IS NULL

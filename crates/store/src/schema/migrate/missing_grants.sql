@@ -8,7 +8,7 @@ WITH relations(privileges, names) AS (VALUES
         kafka_queue_dead}'::text[]),
     ('{SELECT,UPDATE,DELETE}', '{message_group_lease}'),
     ('{SELECT,UPDATE}', '{kafka_cluster, kafka_coordinator_slot}'),
-    ('{SELECT}', '{kafka_epoch, kafka_epoch_start}'),
+    ('{SELECT}', '{kafka_epoch, kafka_epoch_start, kafka_queue_lag, kafka_queue_position, kafka_queue_range}'),
     ('{SELECT,USAGE}', '{message_id_seq}'),
     ('{USAGE}', '{kafka_producer_id_seq}')
 )

@@ -83,7 +83,7 @@ pub(super) static VERSIONED: [Script; 24] = [
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 40] = [
+pub(super) static REPEATABLE: [Script; 42] = [
     script!("R__functions.sql"),
     script!("R__kafka_segments.sql"),
     script!("R__kafka_transactions.sql"),
@@ -123,6 +123,8 @@ pub(super) static REPEATABLE: [Script; 40] = [
     script!("R__queue_share.sql"),
     script!("R__queue_workers.sql"),
     script!("R__queue_consume.sql"),
+    script!("R__redrive.sql"),
+    script!("R__views.sql"),
     script!("R__privileges.sql"),
 ];
 

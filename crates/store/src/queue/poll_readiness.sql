@@ -1,0 +1,27 @@
+-- A group that had no ready record is checked again only after an insert or when a waiting record is due. The subqueries
+-- for versions and ends run only for a group that has ready records.
+WITH readiness AS MATERIALIZED (
+    SELECT g.id, g.consumer_group, g.topic_id, t.partition_count, due.latest AS due_at,
+           CASE WHEN $2 OR due.latest IS NOT NULL OR g.id NOT IN (SELECT unnest($1::bigint[]))
+                THEN {kafka_queue_has_ready}(g.consumer_group, g.topic_id) ELSE false END AS is_ready
+      FROM {kafka_queue} g
+      JOIN {topic} t ON t.id = g.topic_id AND t.kafka_deleted_at IS NULL
+     CROSS JOIN LATERAL (
+           SELECT max(w.due_at) AS latest
+             FROM {kafka_queue} q CROSS JOIN generate_series(0, 9) p(priority)
+            CROSS JOIN LATERAL (SELECT w.due_at FROM {kafka_queue_waiting} w
+                                 WHERE w.queue_id = q.id AND w.priority = p.priority::smallint AND w.due_at <= now()
+                                 ORDER BY w.due_at DESC LIMIT 1) w
+            WHERE q.consumer_group = g.consumer_group AND q.topic_id = g.topic_id AND q.partition_id >= 0) due
+     WHERE g.partition_id = -1
+)
+SELECT r.id, r.topic_id, r.is_ready,
+       CASE WHEN isfinite(r.due_at) THEN (extract(epoch FROM r.due_at) * 1000000)::bigint END AS due_micros,
+       CASE WHEN r.is_ready THEN (
+           SELECT sum((SELECT s.version FROM {kafka_queue_state} s WHERE s.queue_id = q.id ORDER BY s.generation DESC LIMIT 1))::bigint
+             FROM {kafka_queue} q
+            WHERE q.consumer_group = r.consumer_group AND q.topic_id = r.topic_id AND q.partition_id >= 0) END AS versions,
+       CASE WHEN r.is_ready AND $2 THEN (
+           SELECT sum(e.next_seq)::bigint
+             FROM generate_series(0, r.partition_count - 1) p(id), {kafka_log_end}(r.topic_id, p.id) e) END AS ends
+  FROM readiness r
