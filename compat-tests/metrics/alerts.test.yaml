@@ -14,6 +14,11 @@ tests:
       # It does not get on, since there is nothing to do.
       - {series: 'kafka_consumergroup_lag_seconds{job="j", instance="a", consumergroup="idle", topic="t", partition="0"}', values: 0x600}
       - {series: 'kafka_consumergroup_current_offset{job="j", instance="a", consumergroup="idle", topic="t", partition="0"}', values: 7x600}
+      # A delayed record holds this queue's offset. Its dead records are old, and some have just been redriven.
+      - {series: 'kafka_consumergroup_lag_seconds{job="j", instance="a", consumergroup="q", topic="t", partition="0"}', values: 0+300x600}
+      - {series: 'kafka_consumergroup_current_offset{job="j", instance="a", consumergroup="q", topic="t", partition="0"}', values: 7x600}
+      - {series: 'pgqueue_gateway_queue_oldest_seconds{job="j", instance="a", consumergroup="q", topic="t"}', values: 2x600}
+      - {series: 'pgqueue_gateway_queue_records{job="j", instance="a", consumergroup="q", topic="t", state="dead"}', values: 0x10 9x570 4x20}
       - {series: 'pgqueue_gateway_time_partitions_ahead{job="j", instance="a"}', values: 4x600}
       - {series: 'pgqueue_gateway_oldest_snapshot_seconds{job="j", instance="a", holder="session"}', values: 60x600}
       - {series: 'pgqueue_gateway_oldest_snapshot_transactions{job="j", instance="a", holder="session"}', values: 50x600}
@@ -32,6 +37,10 @@ tests:
       # The group has moved to another gateway in between.
       - {series: 'kafka_consumergroup_current_offset{job="j", instance="a", consumergroup="g", topic="t", partition="0"}', values: 5x300}
       - {series: 'kafka_consumergroup_current_offset{job="j", instance="b", consumergroup="g", topic="t", partition="0"}', values: _x300 5x300}
+      - {series: 'pgqueue_gateway_queue_oldest_seconds{job="j", instance="a", consumergroup="q", topic="t"}', values: 0+300x600}
+      # A record dies while the group moves to another gateway.
+      - {series: 'pgqueue_gateway_queue_records{job="j", instance="a", consumergroup="q", topic="t", state="dead"}', values: 3x318}
+      - {series: 'pgqueue_gateway_queue_records{job="j", instance="b", consumergroup="q", topic="t", state="dead"}', values: _x319 4x280}
       - {series: 'kafka_consumergroup_ahead{job="j", instance="a", consumergroup="h", topic="t", partition="0"}', values: 3x600}
       - {series: 'pgqueue_gateway_time_partitions_ahead{job="j", instance="a"}', values: 0x600}
       - {series: 'pgqueue_gateway_oldest_snapshot_seconds{job="j", instance="a", holder="session"}', values: 0+300x600}
@@ -47,6 +56,8 @@ tests:
           - {labels: '{alertname="GatewayNotReady"}', value: 1}
           - {labels: '{alertname="ConsumerStuck"}', value: 1}
           - {labels: '{alertname="GroupHoldsRecords"}', value: 1}
+          - {labels: '{alertname="QueueBacklogOld"}', value: 1}
+          - {labels: '{alertname="QueueRecordsDead"}', value: 1}
           - {labels: '{alertname="GroupPastTheEnd"}', value: 1}
           - {labels: '{alertname="NoTimePartitionAhead"}', value: 1}
           - {labels: '{alertname="SnapshotHeld"}', value: 2}

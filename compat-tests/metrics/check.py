@@ -45,9 +45,10 @@ def main(binary):
     folder = WORK / "metrics"
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
-    with dev_gateway(binary, folder / "gateway.log") as (gateway, _):
+    with dev_gateway(binary, folder / "gateway.log") as (gateway, url):
         http = gateway.ready_url.split("/")[2]
         use(gateway.kafka)
+        receive_one(url)
         with waiting_consumer(gateway.kafka), prometheus(folder, http) as server:
             use(gateway.kafka)
             run = Checks(f"http://{http}/metrics", server)
@@ -64,6 +65,12 @@ def use(bootstrap):
         subprocess.run(
             command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, timeout=60, check=True
         )
+
+
+def receive_one(url):
+    """Makes the topic a queue, so that the queue panels have data."""
+    receive = "SELECT queue.metadata_queue_receive('workers', 'lines')"
+    subprocess.run(["psql", "-Xq", "-c", receive, url], stdout=subprocess.DEVNULL, timeout=60, check=True)
 
 
 @contextlib.contextmanager

@@ -30,6 +30,7 @@ groups:
         expr: >-
           max by (job, consumergroup, topic, partition) (kafka_consumergroup_lag_seconds) > 900
           and max by (job, consumergroup, topic, partition) (changes(kafka_consumergroup_current_offset[15m])) == 0
+          unless on (job, consumergroup, topic) pgqueue_gateway_queue_oldest_seconds
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -43,6 +44,7 @@ groups:
         expr: >-
           max by (job, consumergroup, topic, partition) (kafka_consumergroup_lag_seconds) > 86400
           and max by (job, consumergroup, topic, partition) (changes(kafka_consumergroup_current_offset[1d])) == 0
+          unless on (job, consumergroup, topic) pgqueue_gateway_queue_oldest_seconds
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -51,6 +53,30 @@ groups:
             Records are waiting, and the committed offset has not changed for a day. The group holds back aggressive
             retention, and time or size limits can delete the records before it reads them. Restart its consumers, or
             delete the group if it is obsolete (kafka-consumer-groups --delete --group GROUP).
+
+      - alert: QueueBacklogOld
+        expr: max by (job, consumergroup, topic) (pgqueue_gateway_queue_oldest_seconds) > 900
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} is not keeping up with the queue {{ $labels.topic }}"
+          description: >-
+            The oldest ready record is {{ $value | humanizeDuration }} old. If no record is in flight
+            (pgqueue_gateway_queue_records), check that workers are running and that none keeps a transaction open after
+            receive. Otherwise add workers. See "Queues" in docs/monitoring.md.
+
+      - alert: QueueRecordsDead
+        expr: >-
+          max by (job, consumergroup, topic) (pgqueue_gateway_queue_records{state="dead"})
+          - min by (job, consumergroup, topic) (min_over_time(pgqueue_gateway_queue_records{state="dead"}[1h])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} has {{ $value }} new dead records in {{ $labels.topic }}"
+          description: >-
+            In the last hour, records were rejected or reached the delivery limit. They are not delivered again. Find
+            the reasons in the dead_records view, fix the cause, and run pgqueue-gateway redrive --group GROUP before
+            the records expire.
 
       - alert: GroupPastTheEnd
         expr: kafka_consumergroup_ahead > 0
