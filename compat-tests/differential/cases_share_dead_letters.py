@@ -8,6 +8,7 @@ from share_group import ShareTopics
 from share_session import ACCEPT, GAP, REJECT, RELEASE, open_sessions
 
 NAME, COPY = "errors.deadletterqueue.topic.name", "errors.deadletterqueue.copy.record.enable"
+PREFIX = b"__dlq.errors."
 
 
 def create_topic(peer, prefix, suffix, partitions=1, enabled="true"):
@@ -27,11 +28,15 @@ def note_dead_letters(group, label, topic, count, partition=0):
         found = [record for part in batch.parse(response["Records"] or b"") for record in part["records"]]
         return len(found) >= count and found
 
-    letters = [
-        {"key": key, "value": value, "names": [name for name, _ in headers], "headers": {name.decode(): data for name, data in headers}}
-        for _, _, key, value, headers in until(f"{count} dead letters", records)
-    ]
-    group.note(label, sorted(letters, key=lambda letter: letter["headers"]["__dlq.errors.offset"]))
+    letters = [comparable(*record[2:]) for record in until(f"{count} dead letters", records)]
+    group.note(label, sorted(letters, key=lambda letter: letter["context"]["offset"]))
+
+
+def comparable(key, value, headers):
+    context = {name.removeprefix(PREFIX).decode(): data for name, data in headers if name.startswith(PREFIX)}
+    context["message"] = bool(context["message"])
+    own = [header for header in headers if not header[0].startswith(PREFIX)]
+    return {"key": key, "value": value, "context": context, "order": list(context), "own headers": own}
 
 
 def case_share_dead_letters(peer):

@@ -1,7 +1,9 @@
 """Share sessions: epochs, their partitions, and the ways in which they end."""
 
+from cases_groups import commit, fetch
+from consumer_group import Group, until
 from peer import versions
-from share_group import ShareTopics
+from share_group import ShareGroup, ShareTopics
 from share_session import ACCEPT, CLOSE, OPEN, REJECT, Session, open_sessions
 
 
@@ -40,10 +42,29 @@ def case_share_session_identity(peer):
         other = Session(a.member)
         other.acknowledge(f"acknowledge, {label}", ShareSessionEpoch=1, **fields)
         other.poll(f"open without partitions, {label}", **fields)
+        other.acknowledge(f"close, {label}", ShareSessionEpoch=CLOSE, **fields)
     topics.produce("t", 1)
     stranger = Session(a.group.member("stranger"))
     stranger.partitions = a.partitions
     stranger.open("fetches without having joined")
+
+
+def case_share_fetch_without_a_share_group(peer):
+    topics = ShareTopics(peer, t=1)
+    topics.produce("t", 3)
+    name = topics.name("t")
+    missing, offsets_only, consumer = (ShareGroup(topics, suffix) for suffix in ("missing", "offsets only", "consumer"))
+    for group in (offsets_only, consumer):
+        peer.call("OffsetCommit", 9, commit(group.id, name))
+    Group(topics, "consumer").stable(["t"], "c")
+    for group in (missing, offsets_only, consumer):
+        session = Session(group.member("a"))
+        session.partitions = [("t", 0)]
+        session.open("fetch", MaxWaitMs=500)
+        session.close("accept", [(1, 2, ACCEPT)])
+        group.offsets("afterward")
+        group.ask("committed offset", "OffsetFetch", 9, fetch(9, group.id, {name: [0]}))
+        group.listed("afterward")
 
 
 def case_share_session_partitions(peer):
@@ -96,6 +117,16 @@ def case_share_session_keeps_records(peer):
     a.member.leave(None)
     b.poll("after a left the group")
     a.acknowledge("after leaving", [(1, 1, ACCEPT)])
+
+
+def case_share_expired_member_keeps_records(peer):
+    topics = ShareTopics(peer)
+    (a,) = open_sessions(topics, "t", "a", configs={"share.session.timeout.ms": 2000})
+    topics.produce("t", 1)
+    a.fetch(None)
+    until("a to expire", lambda: not a.group.describe()["Members"], interval=0.1)
+    Session(*a.group.stable(["t"], "b")).open("after a expired", MaxWaitMs=300)
+    a.acknowledge("after expiring", [(0, 0, ACCEPT)])
 
 
 def case_share_session_disconnect(peer):

@@ -21,7 +21,8 @@ MODULES = (
     "cases_consumer_heartbeat", "cases_consumer_assignment", "cases_consumer_static", "cases_consumer_regex",
     "cases_consumer_timeouts", "cases_consumer_configs", "cases_consumer_admin", "cases_consumer_offsets",
     "cases_consumer_migration", "cases_consumer_random", "cases_share_heartbeat", "cases_share_admin", "cases_share_configs",
-    "cases_share_sessions", "cases_share_fetch", "cases_share_acknowledge", "cases_share_offsets", "cases_share_dead_letters", "cases_wire",
+    "cases_share_sessions", "cases_share_fetch", "cases_share_acknowledge", "cases_share_offsets", "cases_share_dead_letters",
+    "cases_share_random", "cases_wire",
 )
 NO_ANSWER = "no such answer"
 

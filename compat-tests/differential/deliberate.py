@@ -83,6 +83,22 @@ DELIBERATE = {
         "the new member gets the current generation and REBALANCE_IN_PROGRESS; Kafka returns 0 and ILLEGAL_GENERATION",
     r"^consumer_offset_fetch: .*null member, epoch \d.*ErrorCode$": "UNKNOWN_MEMBER_ID; Kafka returns UNKNOWN_SERVER_ERROR",
     r"^consumer_feature: (advertised v.\.SupportedFeatures|validate downgrade to 0)": "group.version is fixed at 1",
+    # share_group_heartbeat.rs, share_fetch.rs, the offset APIs of share groups, R__queue_*.sql
+    r"^share_membership: .* previous epoch\.Assignment$": "the assignment is repeated, because its response may have been lost",
+    r"^share_config_validation: errors.deadletterqueue.topic.name='(no-prefix|dlq.a b)' ": "an unusable topic name is rejected",
+    r"^share_dead_letter_topic_validation: configure no-prefix ": "an unusable topic name is rejected",
+    r"^share_broker_configs: .*(assignment\.interval\.ms|errors\.deadletterqueue\..*)\.ReadOnly$": "startup options",
+    r"^share_feature: advertised v.\.SupportedFeatures": "share.version is fixed at 2",
+    r"^share_fetch_limits: .* unknown mode v2\.ErrorCode$": "INVALID_REQUEST; Kafka returns UNKNOWN_SERVER_ERROR",
+    r"^share_max_record_locks: .* after later records were accepted ":
+        "the limit counts records in flight; Kafka limits their distance from the start offset",
+    r"^share_offset_reset: by_duration:PT1M .* first fetch ":
+        "starts at the log end if every record is older; Kafka returns OFFSET_NOT_AVAILABLE until a record arrives",
+    r"^share_offsets_progress: .*(a prefix|at the end|new records) v1.*\.StartOffset$":
+        "the start offset is current; Kafka reports its value before the last acknowledgment",
+    r"^share_offsets_alter: .* altering beyond the end .*\.Lag$": "the lag is never negative",
+    r"^share_offsets_alter: .* (alter offsets|altering) to -1": "INVALID_REQUEST; Kafka removes the offset",
+    r"^share_dead_letters: copy .*\.own headers$": "a copy keeps the record's headers, so that a redrive restores them",
     # frames
     r"^odd_frames: (client id -2|Metadata 1 array of -2|Metadata 1 name no text)": "malformed: the connection closes",
     r"^odd_frames: Metadata 1 name null": "INVALID_REQUEST; Kafka closes the connection",

@@ -33,8 +33,7 @@ KFAKE_OPTIONS = {
     "TestShareGroupMaxDeliveryCount": ("--group-share-delivery-count-limit", "2"),
     "TestShareGroupAcquisitionLockExpiry": ("--group-share-record-lock-duration-ms", "1000",
                                             "--group-share-min-record-lock-duration-ms", "1000"),
-    **dict.fromkeys(("TestShareGroupSessionTimeout", "TestShareGroupClientRejoinAfterFence"),
-                    ("--group-share-session-timeout-ms", "500", "--group-share-min-session-timeout-ms", "500")),
+    "TestShareGroupClientRejoinAfterFence": ("--group-share-session-timeout-ms", "500", "--group-share-min-session-timeout-ms", "500"),
 }
 #: For the share group tests. The fake broker assigns partitions at once, so they do not wait for a heartbeat of 5 s.
 KFAKE_SHARE = ("--group-share-heartbeat-interval-ms", "100", "--group-share-min-heartbeat-interval-ms", "100")
