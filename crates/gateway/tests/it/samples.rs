@@ -439,6 +439,15 @@ const SAMPLES: &[Sample] = &[
     Sample::new(ApiKey::DeleteShareGroupOffsets, |_, subject| {
         crate::share_offsets::delete_request("reset", subject.topic).into()
     }),
+    Sample::new(ApiKey::ShareFetch, |_, subject| {
+        crate::share_consumer::open_request("sharing", "member", subject.topic_id).into()
+    }),
+    Sample::new(ApiKey::ShareAcknowledge, |_, _| {
+        let request = wire::messages::ShareAcknowledgeRequest::default().with_group_id(Some(group_id("sharing")));
+        request.with_member_id(Some("unknown".into())).with_share_session_epoch(1).into()
+    })
+    .told(|_| ErrorCode::ShareSessionNotFound)
+    .while_away(WhileAway::AsAlways),
     Sample::new(ApiKey::GetTelemetrySubscriptions, |_, _| GetTelemetrySubscriptionsRequest::default().into())
         .while_away(WhileAway::AsAlways),
     Sample::new(ApiKey::PushTelemetry, |_, _| {
