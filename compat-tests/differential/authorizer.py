@@ -19,6 +19,7 @@ import authorizer_consumer
 import authorizer_share
 import batch
 from compare import Comparison, address
+from deliberate import DELIBERATE_WITH_ACLS
 from peer import Closed, Connection, fetch, list_offsets, normal, produce
 from runner.gateway import dev_gateway, set_password
 
@@ -249,7 +250,7 @@ def main():
             print(f"{'FAIL' if differences else 'ok  '}  allowed: {name}")
             print("\n".join(f"  {difference}" for difference in differences), end="\n" if differences else "", flush=True)
             passed, failed = passed + (not differences), failed + bool(differences)
-        consumer = Comparison()
+        consumer = Comparison(DELIBERATE_WITH_ACLS)
         for number, (name, case) in enumerate(authorizer_consumer.CASES.items()):
             peers = [authorizer_consumer.UserPeer(server, f"consumer{number}") for server in servers]
             consumer.case(f"consumer groups: {name}", case, peers, concurrently=True)

@@ -83,9 +83,10 @@ def show(value):
 
 
 class Comparison:
-    def __init__(self):
+    def __init__(self, rules=DELIBERATE):
+        self.rules = rules
         self.passed = self.failed = self.deliberate = 0
-        self.unused = set(DELIBERATE)
+        self.unused = set(rules)
 
     def case(self, name, case, peers, concurrently=False):
         began = time.monotonic()
@@ -109,7 +110,7 @@ class Comparison:
         found = {}
         for label in dict.fromkeys([*kafka, *gateway]):
             for path, left, right in differences(kafka.get(label, NO_ANSWER), gateway.get(label, NO_ANSWER)):
-                rule = next((rule for rule in DELIBERATE if re.search(rule, f"{name}: {label}{path}")), None)
+                rule = next((rule for rule in self.rules if re.search(rule, f"{name}: {label}{path}")), None)
                 if rule:
                     self.deliberate += 1
                     self.unused.discard(rule)

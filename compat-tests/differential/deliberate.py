@@ -104,3 +104,8 @@ DELIBERATE = {
     r"^odd_frames: Metadata 1 name null": "INVALID_REQUEST; Kafka closes the connection",
     r"^odd_frames: (only a key|length 1|garbage)": "too small for a header, or an unknown API key: the connection closes immediately",
 }
+
+#: The same for authorizer.py.
+DELIBERATE_WITH_ACLS = {
+    r"^share groups: .* alter offsets of three topics\.Responses\.(open|secret)\.TopicId$": "the ID of a denied topic is not disclosed",
+}
