@@ -17,14 +17,16 @@ SET plan_cache_mode = force_generic_plan
 AS $$
 DECLARE
     message record;
+    is_queue_starting boolean;
 BEGIN
     IF TG_RELID <> '__SCHEMA__.__PREFIX___message_group_lease'::regclass OR TG_OP <> 'INSERT' THEN
         RAISE EXCEPTION 'trigger % on table % calls a function that is reserved for INSERT on __PREFIX___message_group_lease',
             TG_NAME, TG_RELID::regclass USING ERRCODE = 'insufficient_privilege';
     END IF;
+    is_queue_starting := __SCHEMA__.__PREFIX___kafka_queue_announce_worker(NEW.consumer_group);
     -- Almost every group of pgQueue's is unknown to Kafka.
-    IF NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_partition_lease p
-                   WHERE p.consumer_group = NEW.consumer_group)
+    IF NOT is_queue_starting
+        AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_partition_lease p WHERE p.consumer_group = NEW.consumer_group)
         AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_transaction_partition p
                         WHERE p.first_seq IS NOT NULL)
         AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = NEW.consumer_group) THEN
@@ -51,7 +53,8 @@ BEGIN
         RETURN NULL;
     END IF;
 
-    IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = NEW.consumer_group AND q.topic_id = message.topic_id) THEN
+    IF is_queue_starting
+        OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = NEW.consumer_group AND q.topic_id = message.topic_id) THEN
         IF NOT __SCHEMA__.__PREFIX___kafka_queue_admits_worker(NEW.consumer_group, message.topic_id, message.partition_id, message.enqueue_seq) THEN
             RETURN NULL;
         END IF;

@@ -73,26 +73,34 @@ BEGIN
           FROM unnest(seqs) r, __SCHEMA__.__PREFIX___kafka_queue_rows(queue.topic_id, queue.partition_id, r) m
          WHERE CASE WHEN m.flags & 18 = 0 AND m.compression <> 0 THEN m.compression <> 1 OR __SCHEMA__.__PREFIX___kafka_snappy_decompress(m.payload) IS NULL END;
     END IF;
-    FOR dead IN
-        INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_dead (queue_id, seq, dead_at, dead_letter_topic_id, delivery_count, priority, is_pending, reason)
-        SELECT queue.id, s.seq, clock_timestamp(), target, delivery.delivery_count, delivery.priority, pending @> s.seq, $3
-          FROM __SCHEMA__.__PREFIX___kafka_queue_seqs(seqs) s
-        ON CONFLICT (queue_id, seq) DO UPDATE
-           SET dead_at = excluded.dead_at, dead_letter_topic_id = excluded.dead_letter_topic_id,
-               delivery_count = excluded.delivery_count, is_pending = excluded.is_pending, reason = excluded.reason
-        RETURNING *
-    LOOP
-        CONTINUE WHEN target IS NULL OR dead.is_pending;
-        SELECT * INTO copied FROM __SCHEMA__.__PREFIX___kafka_queue_records(queue.topic_id, queue.partition_id, int8multirange(int8range(dead.seq, dead.seq + 1)))
-         WHERE settings.copies_records;
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_send_dead_letter(dead, copied.key, copied.value, copied.headers);
+    dead := ROW(queue.id, NULL, clock_timestamp(), target, delivery.delivery_count, delivery.priority, false, reason);
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_dead (queue_id, seq, dead_at, dead_letter_topic_id, delivery_count, priority, is_pending, reason)
+    SELECT queue.id, s.seq, dead.dead_at, target, dead.delivery_count, dead.priority, pending @> s.seq, $3 FROM __SCHEMA__.__PREFIX___kafka_queue_seqs(seqs) s
+    ON CONFLICT (queue_id, seq) DO UPDATE
+       SET dead_at = excluded.dead_at, dead_letter_topic_id = excluded.dead_letter_topic_id,
+           delivery_count = excluded.delivery_count, is_pending = excluded.is_pending, reason = excluded.reason;
+    IF target IS NULL THEN
+        RETURN;
+    END IF;
+    seqs := seqs - pending;
+    IF settings.copies_records THEN
+        FOR copied IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_records(queue.topic_id, queue.partition_id, seqs) LOOP
+            dead.seq := copied.seq;
+            seqs := seqs - int8multirange(int8range(dead.seq, dead.seq + 1));
+            PERFORM __SCHEMA__.__PREFIX___kafka_queue_send_dead_letter(dead, copied.key, copied.value, copied.headers);
+        END LOOP;
+    END IF;
+    FOR copied IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_seqs(seqs) LOOP
+        dead.seq := copied.seq;
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_send_dead_letter(dead, NULL, NULL, NULL);
     END LOOP;
 END
 $$;
 
--- step: a gateway completes a pending dead letter
--- Does nothing if another gateway has written it.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_complete_dead_letter(queue_id bigint, seq bigint, key bytea, value bytea, headers jsonb)
+-- step: a gateway writes pending dead letters
+-- batch is the uncompressed form of the batch row that ends at last_seq. Without it, the record at first_seq is read from the
+-- log, and its dead letter has no copy if the record is damaged or has been deleted.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_complete_dead_letters(queue_id bigint, first_seq bigint, last_seq bigint, batch bytea)
 RETURNS void
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
@@ -105,11 +113,37 @@ SET enable_incremental_sort = off
 SET jit = off
 AS $$
 DECLARE
-    dead __SCHEMA__.__PREFIX___kafka_queue_dead;
+    queue  __SCHEMA__.__PREFIX___kafka_queue;
+    dead   __SCHEMA__.__PREFIX___kafka_queue_dead;
+    seqs   int8range := int8range(first_seq, first_seq + 1);
+    copied record;
 BEGIN
-    UPDATE __SCHEMA__.__PREFIX___kafka_queue_dead d SET is_pending = false WHERE d.queue_id = $1 AND d.seq = $2 AND d.is_pending RETURNING * INTO dead;
+    SELECT * INTO queue FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = $1;
+    BEGIN
+        IF batch IS NOT NULL THEN
+            SELECT int8range(first_seq, max(d.seq) + 1) INTO seqs FROM __SCHEMA__.__PREFIX___kafka_queue_dead d
+             WHERE d.queue_id = $1 AND d.seq BETWEEN first_seq AND least(last_seq, first_seq + 5000) AND (d.is_pending OR d.seq = first_seq);
+        END IF;
+        FOR copied IN
+            SELECT first_seq + r.number - 1 AS seq, r.key, r.value, r.headers
+              FROM __SCHEMA__.__PREFIX___kafka_batch_records(__SCHEMA__.__PREFIX___kafka_queue_slice_batch(batch, queue.topic_id, queue.partition_id, last_seq, seqs))
+                   WITH ORDINALITY r(delta, ms, key, value, headers, number)
+             WHERE batch IS NOT NULL
+            UNION ALL
+            SELECT r.seq, r.key, r.value, r.headers FROM __SCHEMA__.__PREFIX___kafka_queue_records(queue.topic_id, queue.partition_id, int8multirange(seqs)) r
+             WHERE batch IS NULL
+        LOOP
+            UPDATE __SCHEMA__.__PREFIX___kafka_queue_dead d SET is_pending = false WHERE d.queue_id = $1 AND d.seq = copied.seq AND d.is_pending RETURNING * INTO dead;
+            IF FOUND THEN
+                PERFORM __SCHEMA__.__PREFIX___kafka_queue_send_dead_letter(dead, copied.key, copied.value, copied.headers);
+            END IF;
+        END LOOP;
+    EXCEPTION WHEN feature_not_supported THEN
+        RAISE WARNING 'writing a dead letter without a copy: %', SQLERRM;
+    END;
+    UPDATE __SCHEMA__.__PREFIX___kafka_queue_dead d SET is_pending = false WHERE d.queue_id = $1 AND d.seq = first_seq AND d.is_pending RETURNING * INTO dead;
     IF FOUND THEN
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_send_dead_letter(dead, key, value, headers);
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_send_dead_letter(dead, NULL, NULL, NULL);
     END IF;
 END
 $$;

@@ -1,5 +1,37 @@
 -- Passes a queue to pgQueue workers and back, through their offset and lease tables (queues.md section 6).
 
+-- step: the two group locks of a queue's first use
+-- Until a queue is committed, the lease trigger cannot see that it must take the queue's lock. Each side therefore holds a shared
+-- lock of the group and checks the other's. No topic has the ID 0.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_announce_worker(grp text)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    creators CONSTANT bigint := __SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, 0, 1);
+BEGIN
+    -- Returns whether a queue of the group may be in creation.
+    RETURN CASE WHEN NOT pg_try_advisory_xact_lock_shared(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, 0, 0)) THEN true
+        WHEN pg_try_advisory_lock(creators) THEN NOT pg_advisory_unlock(creators) ELSE true END;
+END
+$$;
+
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_announce_creation(grp text)
+RETURNS void
+LANGUAGE plpgsql VOLATILE
+SET lock_timeout = '500ms'
+AS $$
+BEGIN
+    PERFORM pg_advisory_xact_lock_shared(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, 0, 1));
+    -- Waits for the polls in progress. Rolling the block back releases the lock again.
+    BEGIN
+        PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, 0, 0));
+        RAISE lock_not_available;
+    EXCEPTION WHEN lock_not_available THEN
+        NULL;
+    END;
+END
+$$;
+
 -- step: importing the leases of pgQueue workers
 -- Returns the cursors. Each ends at the last record of its priority that has a lease, and the unacknowledged records up to
 -- there become waiting records.

@@ -176,17 +176,19 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_expire(delivery __S
 RETURNS void
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
+    is_overdue   CONSTANT boolean := EXISTS (
+        SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r WHERE r.queue_id = delivery.queue_id AND r.delivery_id = delivery.id AND r.is_extension AND r.seq = 0);
     is_exclusive boolean;
     expired      int8multirange;
 BEGIN
     -- An exclusive lock would make the workers that hold the other records wait for this transaction.
-    IF __SCHEMA__.__PREFIX___kafka_queue_expired(delivery, at) = (SELECT u.seqs FROM __SCHEMA__.__PREFIX___kafka_queue_unsettled(delivery) u) OR delivery.is_overdue THEN
+    IF __SCHEMA__.__PREFIX___kafka_queue_expired(delivery, at) = (SELECT u.seqs FROM __SCHEMA__.__PREFIX___kafka_queue_unsettled(delivery) u) OR is_overdue THEN
         PERFORM FROM __SCHEMA__.__PREFIX___kafka_queue_delivery d WHERE d.queue_id = delivery.queue_id AND d.id = delivery.id FOR UPDATE SKIP LOCKED;
         is_exclusive := FOUND;
     END IF;
     IF is_exclusive IS NOT TRUE THEN
         PERFORM FROM __SCHEMA__.__PREFIX___kafka_queue_delivery d
-          WHERE d.queue_id = delivery.queue_id AND d.id = delivery.id AND NOT d.is_overdue FOR KEY SHARE SKIP LOCKED;
+          WHERE d.queue_id = delivery.queue_id AND d.id = delivery.id AND NOT is_overdue FOR KEY SHARE SKIP LOCKED;
         IF NOT FOUND THEN
             RETURN;
         END IF;
@@ -201,8 +203,12 @@ BEGIN
         END IF;
         IF is_exclusive IS NOT TRUE OR NOT isempty((SELECT u.seqs FROM __SCHEMA__.__PREFIX___kafka_queue_unsettled(delivery) u)) THEN
             -- Each attempt costs a lock timeout per record, so the next one waits until no transaction uses the delivery.
-            UPDATE __SCHEMA__.__PREFIX___kafka_queue_delivery d SET is_overdue = NOT d.is_overdue
-             WHERE d.queue_id = delivery.queue_id AND d.id = delivery.id AND d.is_overdue = isempty(__SCHEMA__.__PREFIX___kafka_queue_expired(delivery, at));
+            IF NOT isempty((SELECT __SCHEMA__.__PREFIX___kafka_queue_expired(delivery, at))) THEN
+                INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_receipt VALUES (delivery.queue_id, delivery.id, 0, true, '-infinity') ON CONFLICT DO NOTHING;
+            ELSIF is_overdue THEN
+                DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r
+                 WHERE r.queue_id = delivery.queue_id AND r.delivery_id = delivery.id AND r.is_extension AND r.seq = 0;
+            END IF;
             RETURN;
         END IF;
     END IF;

@@ -79,7 +79,7 @@ SELECT p.consumer_group, t.topic_name AS topic,
  CROSS JOIN LATERAL (
        SELECT coalesce(sum(b.records) FILTER (WHERE NOT b.is_delayed), 0) AS ready, count(*) FILTER (WHERE b.is_delayed) AS delayed,
               min(b.due_at) FILTER (WHERE NOT b.is_delayed) AS oldest
-         FROM (SELECT least(__SCHEMA__.__PREFIX___kafka_row_records(m.kafka_flags, m.kafka_batch_records),
+         FROM (SELECT least(CASE WHEN m.kafka_flags & 16 <> 0 THEN m.kafka_batch_records ELSE 1 END,
                             m.enqueue_seq - p.cursors[CASE WHEN m.priority < 0 THEN 6 ELSE m.priority + 1 END]) AS records,
                       greatest(m.enqueued_at, m.kafka_deliver_at) AS due_at, m.kafka_deliver_at > statement_timestamp() IS TRUE AS is_delayed
                  FROM __SCHEMA__.__PREFIX___message m

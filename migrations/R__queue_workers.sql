@@ -114,7 +114,7 @@ DECLARE
     receipts text[];
     prefix   text;
 BEGIN
-    IF pg_typeof(receipt) = 'text[]'::regtype THEN
+    IF pg_typeof(receipt) IN ('text[]'::regtype, 'varchar[]'::regtype) THEN
         receipts := receipt;
     ELSIF starts_with(receipt::text, '{') THEN
         receipts := receipt::text;
@@ -125,7 +125,7 @@ BEGIN
         SELECT split_part(r.receipt, ':', 1) COLLATE "C", CASE WHEN count(r.seq) = count(*) THEN range_agg(int8range(r.seq, r.seq + 1)) END
           FROM (SELECT r.receipt, CASE WHEN rtrim(r.digits, '0123456789') = '' AND octet_length(r.digits) BETWEEN 1 AND 18
                                        THEN r.digits::bigint END AS seq
-                  FROM (SELECT r.receipt, split_part(r.receipt, ':', 2) AS digits FROM (SELECT unnest(receipts) AS receipt) r OFFSET 0) r
+                  FROM (SELECT r.receipt, substr(r.receipt, strpos(r.receipt, ':') + 1) AS digits FROM (SELECT unnest(receipts) AS receipt) r OFFSET 0) r
                 OFFSET 0) r
          GROUP BY 1 ORDER BY 1
     LOOP
@@ -156,11 +156,17 @@ SET enable_incremental_sort = off
 SET jit = off
 AS $$
 DECLARE
-    receipts CONSTANT text[] := CASE WHEN pg_typeof(receipt) = 'text[]'::regtype THEN receipt::text[] ELSE ARRAY[receipt::text] END;
-    prefix   CONSTANT text := split_part(receipts[1], ':', 1) || ':';
+    receipts text[];
+    prefix   text;
     parsed   record;
     records  int;
 BEGIN
+    IF pg_typeof(receipt) = 'text[]'::regtype THEN
+        receipts := receipt;
+    ELSE
+        receipts := ARRAY[receipt::text];
+    END IF;
+    prefix := split_part(receipts[1], ':', 1) || ':';
     -- The receipts of a whole delivery, in order, need no parsing.
     IF current_setting('transaction_isolation') = 'read committed' AND prefix COLLATE "C" ~ '^[0-9]{1,18}[.][0-9]{1,18}[.]' THEN
         DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_delivery d

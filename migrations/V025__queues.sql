@@ -45,7 +45,7 @@ CREATE TABLE IF NOT EXISTS __SCHEMA__.__PREFIX___kafka_queue_state (
     PRIMARY KEY (queue_id, generation)
 ) WITH (fillfactor = 50, autovacuum_vacuum_threshold = 500, autovacuum_vacuum_scale_factor = 0.02);
 
--- Records that one call acquired. member_id is NULL for a SQL worker.
+-- Records that one call acquired. member_id is NULL for a SQL worker. Never updated.
 CREATE TABLE IF NOT EXISTS __SCHEMA__.__PREFIX___kafka_queue_delivery (
     queue_id       bigint         NOT NULL,
     id             bigint         NOT NULL,
@@ -53,14 +53,13 @@ CREATE TABLE IF NOT EXISTS __SCHEMA__.__PREFIX___kafka_queue_delivery (
     records        int            NOT NULL,
     delivery_count int            NOT NULL,
     priority       smallint       NOT NULL,
-    -- The lock expired while a transaction was settling some of the records, and the others were taken back.
-    is_overdue     boolean        NOT NULL DEFAULT false,
     member_id      text,
     seqs           int8multirange NOT NULL,
     PRIMARY KEY (queue_id, id)
 ) WITH (autovacuum_vacuum_threshold = 500, autovacuum_vacuum_scale_factor = 0.02);
 
--- A record of a delivery that was settled, or whose lock was extended, separately from the other records.
+-- A record of a delivery that was settled, or whose lock was extended, separately from the other records. An extension
+-- of seq 0 marks a delivery that expired while an open transaction was using some of its records.
 CREATE TABLE IF NOT EXISTS __SCHEMA__.__PREFIX___kafka_queue_receipt (
     queue_id     bigint  NOT NULL,
     delivery_id  bigint  NOT NULL,

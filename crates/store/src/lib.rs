@@ -50,8 +50,9 @@ pub use log::{
 pub use offset::{Offset, Seq};
 pub use partition::PartitionKey;
 pub use queue::{
-    AcknowledgeError, AcknowledgeType, Acknowledgements, AcquireRequest, AcquiredRun, Exchanged, QueueDepth,
-    QueueSweeper, Queues, Redrive, RedriveRequest, Redriven, ShareMember, SharePosition, StartOffset, WakeUps,
+    AcknowledgeError, AcknowledgeType, Acknowledgements, AcquireRequest, AcquiredRun, Exchanged, PendingDeadLetters,
+    QueueDepth, QueueSweeper, Queues, Redrive, RedriveRequest, Redriven, ShareMember, SharePosition, StartOffset,
+    WakeUps,
 };
 pub use record::{PayloadCompression, STORAGE_FORMAT, Schedule, Scheduling, StorageFormat};
 pub use recovery::Recovery;

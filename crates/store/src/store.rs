@@ -20,7 +20,7 @@ use crate::{
     log::{Log, LogEnd},
     offset::Offset,
     partition::PartitionKey,
-    queue::{QueueSweeper, Queues, Redrive, WakeUps},
+    queue::{PendingDeadLetters, QueueSweeper, Queues, Redrive, WakeUps},
     recovery::Recovery,
     retention::{Removed, Retention},
     schema::Schema,
@@ -35,6 +35,7 @@ pub struct Store {
     pub groups: Groups,
     pub queues: Queues,
     pub queue_sweeper: QueueSweeper,
+    pub pending_dead_letters: PendingDeadLetters,
     pub redrive: Redrive,
     pub wake_ups: WakeUps,
     pub cluster: Cluster,
@@ -79,6 +80,7 @@ impl Store {
         let conversion = Conversion::new(db.clone());
         Ok(Store {
             queue_sweeper: QueueSweeper::new(db.clone()),
+            pending_dead_letters: PendingDeadLetters::new(db.clone()),
             redrive: Redrive::new(db.clone()),
             wake_ups: WakeUps::new(db.clone(), log.clone()),
             log,

@@ -116,7 +116,8 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 12] = [
 
 async fn sweep_queues(shared: Arc<Shared>) -> Result<Next, StoreError> {
     if shared.store.wake_ups.may_have_queues() {
-        shared.store.queue_sweeper.sweep().await?;
+        let swept = shared.store.queue_sweeper.sweep().await;
+        shared.store.pending_dead_letters.write().await.and(swept)?;
     }
     Ok(Next::InTime)
 }

@@ -143,6 +143,8 @@ tables! {
     kafka_queue_range,
     kafka_queue_unswept,
     kafka_queue_sweep,
+    kafka_queue_rows,
+    kafka_queue_complete_dead_letters,
     kafka_queue_has_ready,
     kafka_redrive_targets,
     kafka_redrive_batch,

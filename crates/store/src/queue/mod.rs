@@ -1,5 +1,6 @@
 //! The delivery state of share groups and SQL workers (docs/design/queues.md). Only SQL functions change it.
 
+mod dead_letters;
 mod depths;
 mod handle;
 mod offsets;
@@ -9,6 +10,7 @@ mod share;
 mod sweep;
 mod wake_ups;
 
+pub use dead_letters::PendingDeadLetters;
 pub use depths::QueueDepth;
 pub use handle::Queues;
 pub use offsets::StartOffset;
