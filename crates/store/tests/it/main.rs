@@ -47,6 +47,7 @@ mod send_upgrade;
 mod server;
 mod server_settings;
 mod slots;
+mod sql_queue;
 mod standby;
 mod tail;
 mod texts;

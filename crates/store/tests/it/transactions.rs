@@ -21,6 +21,7 @@ use crate::{
 mod compacted;
 mod large;
 mod of_groups;
+mod queues;
 mod retention;
 
 const ID: &str = "payments";

@@ -1,0 +1,42 @@
+//! Taking turns with pgQueue workers. compat-tests/datahub repeats this with DataHub's client.
+
+use store::PartitionKey;
+use testkit::TestDatabase;
+
+use super::{Session, offsets};
+use crate::pgqueue::{PROFILES, Worker, seqs};
+
+const PARTITION: PartitionKey = PartitionKey { topic_id: 1, partition_id: 0 };
+const MAKE_IDLE: &str = "UPDATE q_kafka_queue_state SET last_delivery = last_delivery - 60000000";
+
+#[tokio::test]
+async fn a_queue_passes_to_pgqueue_workers_and_back_without_skipping_or_repeating() {
+    for profile in PROFILES {
+        let database = TestDatabase::with_profile(profile).await;
+        let mut sql_worker = Session::with_backlog(&database, 1, 10).await;
+        let mut pgqueue_worker = Worker::new(&database, "g").await;
+        let jobs = sql_worker.receive(5).await;
+        sql_worker.ack(&[jobs[0].clone(), jobs[2].clone()]).await;
+        sql_worker.settle("reject($1)", &jobs[4..]).await.unwrap();
+        sql_worker.settle("nack($1)", &jobs[1..2]).await.unwrap();
+        sql_worker.run(MAKE_IDLE).await;
+        for _ in 0..2 {
+            assert!(pgqueue_worker.receive(PARTITION, 600.0).await.is_empty(), "a record is in flight");
+        }
+        sql_worker.ack(&jobs[3..4]).await;
+        assert!(pgqueue_worker.receive(PARTITION, 600.0).await.is_empty(), "this poll hands the queue over");
+        assert_eq!(pgqueue_worker.offset(PARTITION).await, 1);
+        let leased = pgqueue_worker.receive_some(PARTITION, 1, 600.0, 4).await;
+        assert_eq!(seqs(&leased), [2, 6, 7, 8]);
+        pgqueue_worker.ack(PARTITION, &leased[1..2]).await;
+
+        let jobs = sql_worker.receive(10).await;
+        assert_eq!(offsets(&jobs), [8, 9]);
+        sql_worker.ack(&jobs).await;
+        pgqueue_worker.ack(PARTITION, &leased[..1]).await;
+        pgqueue_worker.ack(PARTITION, &leased[3..]).await;
+        assert_eq!((sql_worker.start_offsets().await, sql_worker.counts().await), ("6".into(), "0 0 1 1".into()));
+        sql_worker.run("UPDATE q_kafka_queue_waiting SET due_at = now()").await;
+        assert_eq!(offsets(&sql_worker.receive(10).await), [6], "its lease has ended");
+    }
+}
