@@ -17,14 +17,20 @@ $$;
 
 -- step: the next records of one partition
 -- Its lock is held. kafka_max_timestamp: of the log so far, if that is later than now.
+--
+-- The statistics usually describe an almost empty outbox, which send_batch can fill with a million rows at once. The rows are
+-- therefore read in index order and deleted by ctid: a join could scan the whole outbox for every row.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_append_sent(
     topic_id bigint, partition_id int, next_seq bigint, max_records int, max_timestamp bigint)
 RETURNS void
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
 SET lock_timeout = '50ms'
+SET enable_bitmapscan = off
 AS $$
 #variable_conflict use_column
+DECLARE
+    was_changed boolean;
 BEGIN
     WITH next AS MATERIALIZED (
         SELECT o.*, row_number() OVER (ORDER BY c."position", o.id) AS number,
@@ -32,22 +38,26 @@ BEGIN
           FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c
                  WHERE c.topic_id = $1 AND c.partition_id = $2 AND c."position" IS NOT NULL
                  ORDER BY c."position" LIMIT $4) c
-         CROSS JOIN LATERAL (SELECT * FROM __SCHEMA__.__PREFIX___kafka_outbox o
+         CROSS JOIN LATERAL (SELECT o.ctid AS location, o.* FROM __SCHEMA__.__PREFIX___kafka_outbox o
                  WHERE o.transaction_id = c.transaction_id AND o.topic_id = c.topic_id AND o.partition_id = c.partition_id
                  ORDER BY o.id LIMIT $4) o
          ORDER BY c."position", o.id LIMIT $4
     ), gone AS (
-        DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox o USING next n
-         WHERE o.transaction_id = n.transaction_id AND o.topic_id = n.topic_id AND o.partition_id = n.partition_id AND o.id = n.id
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox o WHERE o.ctid = ANY (ARRAY(SELECT n.location FROM next n)) RETURNING 1
+    ), appended AS (
+        INSERT INTO __SCHEMA__.__PREFIX___message
+            (topic_id, partition_id, enqueue_seq, priority, kafka_deliver_at, routing_key, kafka_key, payload, headers, kafka_flags,
+             kafka_max_timestamp)
+        SELECT n.topic_id, n.partition_id, $3 + n.number - 1, coalesce(n.priority, 5), n.deliver_at,
+               coalesce(n.text_key, E'\\x' || encode(n.binary_key, 'hex'), ''), CASE WHEN n.text_key IS NULL THEN n.binary_key END,
+               coalesce(n.value, ''), n.headers,
+               nullif(CASE WHEN n.text_key IS NOT NULL THEN 0 WHEN n.binary_key IS NULL THEN 1 ELSE 4 END + 2 * (n.value IS NULL)::int, 0), $5
+          FROM next n ORDER BY n.number
     )
-    INSERT INTO __SCHEMA__.__PREFIX___message
-        (topic_id, partition_id, enqueue_seq, priority, kafka_deliver_at, routing_key, kafka_key, payload, headers, kafka_flags,
-         kafka_max_timestamp)
-    SELECT n.topic_id, n.partition_id, $3 + n.number - 1, coalesce(n.priority, 5), n.deliver_at,
-           coalesce(n.text_key, E'\\x' || encode(n.binary_key, 'hex'), ''), CASE WHEN n.text_key IS NULL THEN n.binary_key END,
-           coalesce(n.value, ''), n.headers,
-           nullif(CASE WHEN n.text_key IS NOT NULL THEN 0 WHEN n.binary_key IS NULL THEN 1 ELSE 4 END + 2 * (n.value IS NULL)::int, 0), $5
-      FROM next n ORDER BY n.number;
+    SELECT (SELECT count(*) FROM gone) < (SELECT count(*) FROM next) INTO was_changed;
+    IF was_changed THEN
+        RAISE lock_not_available USING MESSAGE = 'another session changed a record in the outbox';
+    END IF;
 END
 $$;
 
@@ -162,10 +172,11 @@ BEGIN
             END LOOP;
             RETURN NEXT;
         END IF;
+        -- OFFSET 0 keeps the subquery an index lookup.
         DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c
          WHERE refusal IS NULL AND c.topic_id = part.topic_id AND c.partition_id = part.partition_id AND c."position" IS NOT NULL
            AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_outbox o WHERE o.transaction_id = c.transaction_id
-                              AND o.topic_id = c.topic_id AND o.partition_id = c.partition_id);
+                              AND o.topic_id = c.topic_id AND o.partition_id = c.partition_id OFFSET 0);
     END LOOP;
 END
 $$;

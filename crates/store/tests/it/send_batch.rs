@@ -100,3 +100,28 @@ async fn one_grant_covers_all_forms_and_serializable_senders_do_not_conflict() {
     empty(&log).await;
     assert_eq!(log.values(0).await.concat(), "333121212");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_append_reads_only_its_own_records_whatever_the_statistics() {
+    let database = TestDatabase::new().await;
+    let _log = Log::create(&database, 1).await;
+    let mut sql = database.connection().await;
+    let append = "SELECT queue.metadata_queue_kafka_empty_outbox(100)";
+    // The session caches its plans while the statistics say that the outbox has one row.
+    for statement in [
+        "ALTER TABLE queue.metadata_queue_kafka_outbox SET (autovacuum_enabled = off)",
+        "SELECT queue.metadata_queue_send('log', 'k', 'v')",
+        "VACUUM ANALYZE queue.metadata_queue_kafka_outbox, queue.metadata_queue_kafka_outbox_commit",
+        append,
+        &format!("{SEND_BATCH}('log', NULL, array_fill('v'::bytea, '{{5000}}'))"),
+        "BEGIN",
+    ] {
+        run(&mut sql, statement).await;
+    }
+    let read = "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables \
+        WHERE relname = 'metadata_queue_kafka_outbox'";
+    let before = number(&mut sql, read).await;
+    run(&mut sql, append).await;
+    let rows = number(&mut sql, read).await - before;
+    assert!((100..1_000).contains(&rows), "{rows}");
+}
