@@ -34,7 +34,7 @@ NORMAL = (
     (r"(Configs: \S*?),?retention\.ms=-1", r"\1", "set by apache-kafka/server.sh"),
     (r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "UUID", "the random part of member ids"),
     (r"(?<= )[\w-]{22}(?= +(\S+ +)?/127\.0\.0\.1 )", "UUID", "member IDs of the consumer protocol are random"),
-    (r"(group\.version\s+SupportedMinVersion:) [01]", r"\1 N", "the gateway's features are fixed, so it has no level 0"),
+    (r"((?:group|share)\.version\s+SupportedMinVersion:) [0-2]", r"\1 N", "the gateway's features are fixed, so it has no level 0"),
     (r"(?m)^(Feature: .*\sEpoch:) \d+", r"\1 N", "an offset in Kafka's metadata log"),
     (r"(?m)^(\S+ *\t\d+ *\t)\d+ *(\tComplete)", r"\1ID\2", "which producer ids were free"),
     (r"ProducerId +\t", "ProducerId\t", "as wide as these"),

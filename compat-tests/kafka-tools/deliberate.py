@@ -4,7 +4,7 @@
 #: The compared tools and their differences. docs/differences.md shows them as a table.
 TOOLS = {
     "kafka-acls": {},
-    "kafka-broker-api-versions": {r"[-+]\t(?!ConsumerGroup)\w+\(\d+\): ": "Lists the [supported APIs](#supported-apis)."},
+    "kafka-broker-api-versions": {r"[-+]\t(?!ConsumerGroup|Share|\w+ShareGroupOffsets)\w+\(\d+\): ": "Lists the [supported APIs](#supported-apis)."},
     "kafka-client-metrics": {},
     "kafka-cluster": {r" unregister ": "`unregister` is rejected. Stopped gateways are removed automatically."},
     "kafka-configs": {
@@ -21,7 +21,8 @@ TOOLS = {
     "kafka-delegation-tokens": {},
     "kafka-e2e-latency": {},
     "kafka-features": {
-        r"^(?!.*group\.version)": "The features are fixed at `metadata.version` 25 (4.0), `group.version` 1 and `transaction.version` 2.",
+        r"^(?!.*(group|share)\.version)": "The features are fixed at `metadata.version` 25 (4.0), `group.version` 1, "
+        "`share.version` 2 and `transaction.version` 2.",
     },
     "kafka-get-offsets": {r"--time -6: \+Skip getting offsets ": "`--time -6` (earliest pending upload) is not supported."},
     "kafka-groups": {},
@@ -42,8 +43,9 @@ TOOLS = {
 #: With several tools, or because the two servers are not set up alike.
 ELSE = {
     r": [-+]Error while executing (topic|client metrics) command : ": "the gateway explains an error in words of its own",
+    r"^kafka-share-groups --delete-offsets .*: [-+](\w+ )?Error: ": "the same",
     r"--add-config (log.dirs|num.io.threads)=\S+: [-+].*Exception$": "INVALID_CONFIG; Kafka: INVALID_REQUEST",
-    r": -\s*(\S+ )*__(consumer_offsets|transaction_state)\b": "Kafka's own topics do not exist",
+    r": -\s*(\S+ )*__(consumer_offsets|transaction_state|share_group_state)\b": "Kafka's own topics do not exist",
     r"--topics-with-overrides .*: -Topic: \w+\t.*\sConfigs:$": "Kafka sets min.insync.replicas of all with KIP-966",
     r"--describe (--broker-defaults|--entity-type brokers): - min.insync.replicas=1": "the same",
     r"--describe --topic defaults --all: .* (min.insync.replicas|(retention|segment).ms|pgqueue\.[\w.]+)=": "as in ../differential",

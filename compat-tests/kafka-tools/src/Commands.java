@@ -24,6 +24,7 @@ public final class Commands {
             new Commands(server, tools).run();
             new GroupCommands(server, tools).run();
             new ConsumerProtocolCommands(server, tools).run();
+            new ShareGroupCommands(server, tools).run();
             server.clear();
         }
         // Some tools leave threads behind.
@@ -316,6 +317,7 @@ public final class Commands {
             kafka-features describe
             kafka-features upgrade --feature transaction.version=2
             kafka-features upgrade --feature group.version=1
+            kafka-features upgrade --feature share.version=2
             kafka-features upgrade --feature nonsense=1
             kafka-metadata-quorum describe --status
             kafka-metadata-quorum describe --replication
