@@ -59,7 +59,7 @@ def case_share_dead_letter_causes(peer):
     topics = ShareTopics(peer)
     for suffix in ("expiry", "close"):
         target = create_topic(peer, "dlq.", suffix)
-        configs = {NAME: target, "share.delivery.count.limit": 2, "share.record.lock.duration.ms": 1000 if suffix == "expiry" else 30_000}
+        configs = {NAME: target, "share.delivery.count.limit": 2, "share.record.lock.duration.ms": 2000 if suffix == "expiry" else 30_000}
         (a,) = open_sessions(topics, suffix, "a", configs=configs)
         topics.produce(suffix, 1)
         a.fetch(None)

@@ -4,6 +4,7 @@
 import argparse
 import contextlib
 import importlib
+import itertools
 import re
 import sys
 import time
@@ -25,6 +26,8 @@ MODULES = (
     "cases_share_random", "cases_wire",
 )
 NO_ANSWER = "no such answer"
+#: Share group cases are independent of each other and mostly wait, so several run at a time.
+SHARE_JOBS = 4
 
 
 def address(text):
@@ -58,6 +61,13 @@ def run(case, peer):
     return dict(peer.notes)
 
 
+def observe(case, peers, concurrently):
+    """The notes of each peer, followed by the duration in seconds."""
+    began = time.monotonic()
+    with ThreadPoolExecutor(len(peers) if concurrently else 1) as pool:
+        return *pool.map(run, [case] * len(peers), peers), time.monotonic() - began
+
+
 def differences(left, right, at=""):
     """Paths and both values where two notes differ."""
     if isinstance(left, dict) and isinstance(right, dict):
@@ -89,9 +99,9 @@ class Comparison:
         self.unused = set(rules)
 
     def case(self, name, case, peers, concurrently=False):
-        began = time.monotonic()
-        with ThreadPoolExecutor(len(peers) if concurrently else 1) as pool:
-            kafka, gateway = pool.map(run, [case] * len(peers), peers)
+        self.report(name, *observe(case, peers, concurrently))
+
+    def report(self, name, kafka, gateway, seconds):
         found = self.unexpected(name, kafka, gateway)
         lines = [
             f"  {label} v{','.join(versions)} {path}: Kafka {left} | gateway {right}"
@@ -101,7 +111,7 @@ class Comparison:
         lines += [f"  {notes['the case ended']}" for notes in (kafka, gateway) if "the case ended" in notes]
         self.passed, self.failed = self.passed + (not lines), self.failed + bool(lines)
         print(
-            f"{'FAIL' if lines else 'ok  '}  {name} ({len(kafka)} answers, {time.monotonic() - began:.1f} s)"
+            f"{'FAIL' if lines else 'ok  '}  {name} ({len(kafka)} answers, {seconds:.1f} s)"
         )
         print("\n".join(lines[:100]), end="\n" if lines else "", flush=True)
 
@@ -141,13 +151,19 @@ def main():
 
 def compare(kafka, gateway, wanted):
     comparison = Comparison()
-    for name, case in cases():
-        if not wanted or name.startswith(wanted):
-            prefix = f"d{batch.START % 100_000_000}-{name.replace('_', '-')}"
-            now = int(time.time() * 1000)
-            peers = [Peer(where, prefix, now) for where in (kafka, gateway)]
-            # Group cases spend most of their time waiting for the server.
-            comparison.case(name, case, peers, concurrently=name.startswith(("consumer_", "share_")))
+
+    def start(name, case):
+        prefix = f"d{batch.START % 100_000_000}-{name.replace('_', '-')}"
+        now = int(time.time() * 1000)
+        peers = [Peer(where, prefix, now) for where in (kafka, gateway)]
+        # Group cases spend most of their time waiting for the server.
+        return name, *observe(case, peers, concurrently=name.startswith(("consumer_", "share_")))
+
+    selected = [(name, case) for name, case in cases() if not wanted or name.startswith(wanted)]
+    for is_share, section in itertools.groupby(selected, key=lambda entry: entry[0].startswith("share_")):
+        with ThreadPoolExecutor(SHARE_JOBS if is_share else 1) as pool:
+            for result in pool.map(start, *zip(*section)):
+                comparison.report(*result)
     if not wanted:
         for rule in sorted(comparison.unused):
             print(f"FAIL  deliberate.py: nothing differs any more at {rule}")

@@ -89,6 +89,9 @@ DELIBERATE = {
     r"^share_dead_letter_topic_validation: configure no-prefix ": "an unusable topic name is rejected",
     r"^share_broker_configs: .*(assignment\.interval\.ms|errors\.deadletterqueue\..*)\.ReadOnly$": "startup options",
     r"^share_feature: advertised v.\.SupportedFeatures": "share.version is fixed at 2",
+    r"^share_fetch_without_a_share_group: (offsets only|consumer) .* fetch v2.*\.ErrorCode$":
+        "GROUP_ID_NOT_FOUND for a group of another type; Kafka returns UNKNOWN_SERVER_ERROR",
+    r"^share_fetch_without_a_share_group: .* accept v2.*\.ErrorCode$": "INVALID_RECORD_STATE; Kafka returns UNKNOWN_TOPIC_OR_PARTITION",
     r"^share_fetch_limits: .* unknown mode v2\.ErrorCode$": "INVALID_REQUEST; Kafka returns UNKNOWN_SERVER_ERROR",
     r"^share_max_record_locks: .* after later records were accepted ":
         "the limit counts records in flight; Kafka limits their distance from the start offset",

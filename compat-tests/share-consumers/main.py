@@ -13,6 +13,9 @@ import test_clients
 from runner.gateway import dev_gateway
 
 JAVA_TIMEOUT_SECONDS = 600
+#: Short locks, and compaction while a test waits for it.
+GATEWAY_OPTIONS = ("--group-share-min-record-lock-duration-ms", "1000", "--log-retention-check-interval-ms", "1000",
+                   "--aggressive-retention-floor-seconds", "0")
 
 
 def run_java(command: list[str], log: Path) -> list[str]:
@@ -53,7 +56,7 @@ def main() -> bool:
     work, verb, server = Path(sys.argv[1]), sys.argv[2], sys.argv[3]
     if verb == "at":
         return run(work, server, None)
-    with dev_gateway(server, work / "gateway.log", ["--group-share-min-record-lock-duration-ms", "1000"]) as (gateway, url):
+    with dev_gateway(server, work / "gateway.log", GATEWAY_OPTIONS) as (gateway, url):
         return run(work, gateway.kafka, url)
 
 

@@ -2,10 +2,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.common.InvalidRecordException;
 
-/** Scenarios for SQL workers, priorities and delays, which Apache Kafka does not have. */
+/** Scenarios for SQL workers, priorities and delays, which Apache Kafka does not have, and for prompt compaction. */
 final class GatewayScenarios {
     private static final Map<String, String> SCHEDULING = Map.of("pgqueue.scheduling.headers", "true");
 
@@ -60,6 +62,33 @@ final class GatewayScenarios {
         var jobs = sql.receive(1);
         Queue.expect("after a release", List.of("job:3"), jobs.stream().map(job -> job.value() + ":" + job.deliveryCount()).toList());
         sql.settle("ack", jobs);
+        queue.awaitNoLag();
+    }
+
+    /** Compaction removes records that are in flight, released and unread. The group still reaches the end of the log. */
+    static void compaction(Queue queue) throws Exception {
+        queue.create(1, Map.of("cleanup.policy", "compact"), Map.of());
+        var keys = Queue.numbered("key", 30);
+        queue.send(Map.of(), keys);
+        var replaced = IntStream.range(0, keys.size()).filter(number -> number % 2 == 0).mapToObj(keys::get).toList();
+        var expected = LongStream.range(5, 45).filter(offset -> offset % 2 == 1 || offset >= 30).boxed().toList();
+        var received = new ArrayList<Long>();
+        try (var consumer = queue.worker(10)) {
+            var held = Queue.next(consumer);
+            Queue.expect("records in flight", 10, held.size());
+            queue.send(Map.of(), replaced);
+            Queue.await("compaction", () -> queue.countRecords() == keys.size());
+            held.forEach(record -> consumer.acknowledge(record, record.offset() < 5 ? AcknowledgeType.ACCEPT : AcknowledgeType.RELEASE));
+            Queue.commit(consumer);
+            while (received.size() < expected.size()) {
+                for (var record : Queue.next(consumer)) {
+                    consumer.acknowledge(record);
+                    received.add(record.offset());
+                }
+            }
+            Queue.commit(consumer);
+        }
+        Queue.expect("offsets", expected, received.stream().sorted().toList());
         queue.awaitNoLag();
     }
 

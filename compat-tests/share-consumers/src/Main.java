@@ -32,6 +32,7 @@ public final class Main {
         }
         if (databaseUrl != null) {
             all.put("sql-redelivery", queue -> GatewayScenarios.sqlRedelivery(queue, databaseUrl));
+            all.put("compaction", GatewayScenarios::compaction);
             all.put("priorities", GatewayScenarios::priorities);
             all.put("delay", GatewayScenarios::delay);
         }

@@ -14,9 +14,11 @@ import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.ListShareGroupOffsetsSpec;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
@@ -65,6 +67,21 @@ record Queue(String bootstrap, Admin admin, String name) {
     /** A consumer that acknowledges explicitly and acquires at most `limit` records per poll. */
     KafkaShareConsumer<String, String> worker(int limit) {
         return consumer(Map.of("share.acknowledgement.mode", "explicit", "share.acquire.mode", "record_limit", "max.poll.records", limit));
+    }
+
+    /** The number of records that an ordinary consumer reads from partition 0. */
+    int countRecords() throws InterruptedException {
+        Thread.sleep(POLL.toMillis());
+        var partitions = List.of(new TopicPartition(name, 0));
+        Map<String, Object> configs = Map.of("bootstrap.servers", bootstrap, "auto.offset.reset", "earliest", "fetch.max.wait.ms", 50);
+        try (var consumer = new KafkaConsumer<>(configs, new StringDeserializer(), new StringDeserializer())) {
+            consumer.assign(partitions);
+            int count = 0;
+            for (long end = consumer.endOffsets(partitions).get(partitions.get(0)); consumer.position(partitions.get(0)) < end;) {
+                count += consumer.poll(POLL).count();
+            }
+            return count;
+        }
     }
 
     void awaitNoLag() throws Exception {
