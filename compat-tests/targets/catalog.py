@@ -78,6 +78,7 @@ TARGETS = (
     script("share-consumers", "Java, confluent-kafka and console share consumers, with SQL workers, priorities and dead letters",
            "share-consumers", in_ci="all"),
     script("consumer-protocol-upgrade", "Consumer protocol groups on a gateway that predates them", "consumer-protocol", "upgrade"),
+    script("queues", "Share consumers and SQL workers in one group under `kill -9`", "queues", in_ci="fewer faults"),
     script("copied", "Kafka's transactional copier under `kill -9`", "kafka-tools", "copied"),
     script("docs", "The commands and client examples in the README and the manual", "docs", in_ci="all"),
     script("install", "Installing from the package, the tarball and a Git URL", "install"),
