@@ -24,6 +24,10 @@ BEGIN
     END IF;
     BEGIN
         INSERT INTO __SCHEMA__.__PREFIX___kafka_queue VALUES (__SCHEMA__.__PREFIX___kafka_queue_new_id(), grp, topic, -1) ON CONFLICT DO NOTHING;
+    EXCEPTION WHEN lock_not_available OR serialization_failure THEN
+        NULL;
+    END;
+    BEGIN
         INSERT INTO __SCHEMA__.__PREFIX___consumer_registration (consumer_group, topic_id, kafka_heartbeat_at) VALUES (grp, topic, now())
         ON CONFLICT (consumer_group, topic_id) DO UPDATE SET last_heartbeat_at = now(), kafka_heartbeat_at = now();
     EXCEPTION WHEN lock_not_available OR serialization_failure THEN

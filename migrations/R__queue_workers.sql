@@ -116,6 +116,9 @@ DECLARE
 BEGIN
     IF pg_typeof(receipt) IN ('text[]'::regtype, 'varchar[]'::regtype) THEN
         receipts := receipt;
+    ELSIF pg_typeof(receipt) NOT IN ('text'::regtype, 'varchar'::regtype) THEN
+        -- The cast of another type could be the caller's own function, which would run with the owner's privileges.
+        RAISE EXCEPTION 'receipt must have the type text or text[], not %', pg_typeof(receipt) USING ERRCODE = 'invalid_parameter_value';
     ELSIF starts_with(receipt::text, '{') THEN
         receipts := receipt::text;
     ELSE
@@ -163,7 +166,7 @@ DECLARE
 BEGIN
     IF pg_typeof(receipt) = 'text[]'::regtype THEN
         receipts := receipt;
-    ELSE
+    ELSIF pg_typeof(receipt) = 'text'::regtype THEN
         receipts := ARRAY[receipt::text];
     END IF;
     prefix := split_part(receipts[1], ':', 1) || ':';

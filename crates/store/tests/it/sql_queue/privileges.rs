@@ -35,3 +35,19 @@ async fn each_function_needs_only_its_own_grant() {
     assert_eq!(worker.counts().await, "4 4 0 1");
     assert_eq!(worker.error("SELECT q_kafka_queue_delete('g', NULL)").await.0, "42501");
 }
+
+#[tokio::test]
+async fn a_receipt_of_another_type_is_rejected_without_running_its_cast() {
+    let database = TestDatabase::new().await;
+    let mut worker = Session::new(&database).await;
+    let cast = "CREATE TYPE own AS ENUM ('x'); \
+        CREATE FUNCTION own_text(own) RETURNS text LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN RAISE 'the cast ran'; END $$; \
+        CREATE CAST (own AS text) WITH FUNCTION own_text AS ASSIGNMENT";
+    worker.run(cast).await;
+    for call in ["ack(?)", "nack(?)", "reject(?)", "extend(?, '1 hour')"] {
+        for receipt in ["'x'::own", "ARRAY['x'::own]"] {
+            let (code, message) = worker.error(&format!("SELECT q_{}", call.replace('?', receipt))).await;
+            assert_eq!(code, "22023", "{call} {message}");
+        }
+    }
+}
