@@ -1,5 +1,8 @@
 //! The types of groups (Kafka: `Group.GroupType`).
 
+/// A share group's protocol type in ListGroups and in the group's row, by which SQL recognizes it.
+pub const SHARE_PROTOCOL_TYPE: &str = "share";
+
 /// Which protocol the members of a group speak.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum GroupType {

@@ -16,7 +16,8 @@
 //!
 //! # Types of groups
 //! [`Group`] and [`StoredGroup`] tell the types apart, and nothing else does. Each type has a module of its own that
-//! knows nothing of the other types, except that `consumer` converts from and to the stored form of a classic group.
+//! knows nothing of the other types, except that `consumer` converts from and to the stored form of a classic group,
+//! and `share` uses its [`Environment`].
 //! `membership` and `assignor` hold the parts that all types with server-side assignment share. Such a group also takes
 //! an [`Environment`]: a snapshot of the topics, and its configuration.
 //!
@@ -54,6 +55,7 @@ mod reply;
 mod request;
 mod settings;
 mod share;
+mod share_config;
 mod stored;
 mod time;
 mod topics;
@@ -67,7 +69,7 @@ pub use self::{
     },
     error::{GroupError, Rejection},
     group::Group,
-    group_type::GroupType,
+    group_type::{GroupType, SHARE_PROTOCOL_TYPE},
     listed_group::ListedGroup,
     membership::MemberChanges,
     outcome::Outcome,
@@ -76,10 +78,8 @@ pub use self::{
     reply::{Awaiting, JoinMember, JoinReply, JoinToken, LeaveReply, LeaveResult, Reply, SyncReply, SyncToken},
     request::{CommitRequest, HeartbeatRequest, JoinRequest, LeaveRequest, LeavingMember, Protocol, SyncRequest},
     settings::Settings,
-    share::{
-        DescribedShareGroup, DescribedShareMember, SHARE_PROTOCOL_TYPE, ShareConfig, ShareGroup, ShareHeartbeatReply,
-        ShareHeartbeatRequest,
-    },
+    share::{DescribedShareGroup, DescribedShareMember, ShareGroup, ShareHeartbeatReply, ShareHeartbeatRequest},
+    share_config::ShareConfig,
     stored::{
         StoredClassicGroup, StoredClassicMember, StoredClassicProtocol, StoredClassicState, StoredError, StoredGroup,
         StoredMembership,

@@ -13,8 +13,10 @@ pub use self::{
     membership::StoredMembership,
 };
 use crate::{
-    consumer_protocol::CONSUMER_PROTOCOL_TYPE, group_type::GroupType, owned_partition::OwnedPartition,
-    share::SHARE_PROTOCOL_TYPE, time::Millis,
+    consumer_protocol::CONSUMER_PROTOCOL_TYPE,
+    group_type::{GroupType, SHARE_PROTOCOL_TYPE},
+    owned_partition::OwnedPartition,
+    time::Millis,
 };
 
 /// The state in a group's row.

@@ -4,7 +4,7 @@ use std::{fmt, str::FromStr, sync::Arc};
 
 use crate::{
     assignor::Assignor,
-    share::ShareConfig,
+    share_config::ShareConfig,
     topics::{NoTopics, TopicSource},
 };
 
