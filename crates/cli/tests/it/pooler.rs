@@ -18,6 +18,7 @@ use crate::{
 };
 
 mod settings;
+mod wake_ups;
 
 /// Ends when dropped.
 pub struct PgBouncer {

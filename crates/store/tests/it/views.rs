@@ -122,11 +122,11 @@ async fn dropped_views_and_public_write_privileges_are_repaired() {
     let mut sql = database.connection().await;
     let expected = definitions(&mut sql).await;
     assert!(expected.len() >= 6, "{expected:#?}");
-    for (change, is_unsafe) in [("DROP VIEW IF EXISTS %s CASCADE", false), ("GRANT DELETE ON %s TO PUBLIC", true)] {
+    for change in ["DROP VIEW IF EXISTS %s CASCADE", "GRANT DELETE ON %s TO PUBLIC"] {
         let statements = texts(&mut sql, &format!("SELECT format('{change}', oid::regclass) FROM {VIEWS}")).await;
         run(&mut sql, &statements.join(";")).await;
         let found = database.store().schema.find_drift().await.unwrap();
-        assert_eq!(found.iter().filter(|drift| drift.is_unsafe == is_unsafe).count(), expected.len(), "{found:#?}");
+        assert_eq!(found.iter().filter(|drift| drift.is_unsafe).count(), expected.len(), "{found:#?}");
         let report = migrate(database.store()).await.drift;
         assert_eq!((report.repaired, report.remaining), (found, Vec::new()));
         assert_eq!(definitions(&mut sql).await, expected);

@@ -48,7 +48,7 @@ SELECT format('function %s does not set search_path to %s', f.signature, f.searc
    AND 'search_path=' || f.search_path NOT IN (SELECT replace(unnest(f.proconfig), '"', ''))
 UNION
 -- Repairs run in any order, so each also creates the missing views that its view may read.
-SELECT format('view %s is missing', v.name), false, string_agg(v.definition, '; ') OVER (ORDER BY v.number)
+SELECT format('view %s is missing', v.name), true, string_agg(v.definition, '; ') OVER (ORDER BY v.number)
   FROM views v WHERE to_regclass(v.name) IS NULL
 UNION
 SELECT format('trigger %s on %s is missing', t.name, t.relation), true, t.definition || '; ' || t.enable
