@@ -56,7 +56,8 @@ BEGIN
     IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q, __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s
                 WHERE q.consumer_group = $1 AND q.topic_id = source.id AND NOT s.is_handed_over) THEN
         RAISE EXCEPTION 'group "%" reads topic "%" as a queue and cannot also consume it in order', consumer_group, topic
-            USING ERRCODE = 'object_not_in_prerequisite_state', HINT = 'Use another group name, or call __PREFIX___receive.';
+            USING ERRCODE = 'object_not_in_prerequisite_state',
+            HINT = 'Use another group name, or delete the queue with kafka-share-groups --delete-offsets.';
     END IF;
     PERFORM __SCHEMA__.__PREFIX___kafka_queue_register(consumer_group, source.id);
     FOREACH p IN ARRAY __SCHEMA__.__PREFIX___kafka_queue_rotate(ARRAY(SELECT generate_series(0, source.partition_count - 1))) LOOP

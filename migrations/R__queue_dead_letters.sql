@@ -62,6 +62,9 @@ DECLARE
     pending  int8multirange := '{}';
 BEGIN
     SELECT * INTO queue FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = delivery.queue_id;
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
     settings := __SCHEMA__.__PREFIX___kafka_queue_settings(queue.consumer_group);
     target := __SCHEMA__.__PREFIX___kafka_queue_dead_letter_topic(queue, settings.dead_letter_topic, settings.dead_letter_prefix);
     IF target IS NOT NULL AND settings.copies_records THEN

@@ -15,19 +15,22 @@ BEGIN
 END
 $$;
 
+-- Returns false if a poll that is in progress does not end in time.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_announce_creation(grp text)
-RETURNS void
+RETURNS boolean
 LANGUAGE plpgsql VOLATILE
 SET lock_timeout = '500ms'
 AS $$
 BEGIN
     PERFORM pg_advisory_xact_lock_shared(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, 0, 1));
-    -- Waits for the polls in progress. Rolling the block back releases the lock again.
     BEGIN
         PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, 0, 0));
-        RAISE lock_not_available;
-    EXCEPTION WHEN lock_not_available THEN
-        NULL;
+        -- Rolling the block back releases the lock again.
+        RAISE raise_exception;
+    EXCEPTION WHEN raise_exception THEN
+        RETURN true;
+    WHEN lock_not_available THEN
+        RETURN false;
     END;
 END
 $$;

@@ -77,7 +77,6 @@ DECLARE
 BEGIN
     SELECT * INTO queue FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = partition;
     IF NOT FOUND THEN
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_announce_creation(grp);
         -- ON CONFLICT turns a queue that an old snapshot cannot see into a serialization failure.
         INSERT INTO __SCHEMA__.__PREFIX___kafka_queue VALUES (__SCHEMA__.__PREFIX___kafka_queue_new_id(), grp, topic, partition) ON CONFLICT DO NOTHING RETURNING * INTO queue;
     END IF;

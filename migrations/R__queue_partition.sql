@@ -205,6 +205,9 @@ BEGIN
     queue := stored.q;
     state := stored.s;
     IF state.is_handed_over IS NOT FALSE OR stored.offset_value <> state.published_seq THEN
+        IF queue.id IS NULL AND NOT __SCHEMA__.__PREFIX___kafka_queue_announce_creation(grp) THEN
+            RETURN;
+        END IF;
         state := __SCHEMA__.__PREFIX___kafka_queue_open(grp, topic, partition);
         queue := ROW(state.queue_id, grp, topic, partition);
         stored.last_waiting := 1;
@@ -214,7 +217,9 @@ BEGIN
     IF is_guarded THEN
         PERFORM FROM __SCHEMA__.__PREFIX___kafka_queue_state s WHERE s.queue_id = state.queue_id AND s.generation = state.generation FOR NO KEY UPDATE;
     END IF;
-    IF state.deliveries <> '{}' THEN
+    -- With many open deliveries, a SQL worker that has a backlog checks them only when the start offset is due.
+    IF state.deliveries <> '{}' AND NOT (member IS NULL AND cardinality(state.deliveries) BETWEEN 64 AND 3999
+        AND state.cursors[coalesce(lane, 5) + 1] + 1 < end_seq AND state.published_at > clock_timestamp() - interval '1 second') THEN
         open := __SCHEMA__.__PREFIX___kafka_queue_collect(queue.id, state.deliveries);
         state.deliveries := open.deliveries;
         max_locks := max_locks - open.locked_records;

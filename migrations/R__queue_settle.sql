@@ -7,8 +7,8 @@ LANGUAGE plpgsql VOLATILE AS $$
 BEGIN
     RAISE EXCEPTION 'stale receipt for the record at offset %', lower(seqs) - 1
         USING ERRCODE = 'object_not_in_prerequisite_state',
-        DETAIL = 'The record was already acknowledged, released or rejected, or its visibility timeout expired and it was taken back.',
-        HINT = 'Roll back the work for this record. Use a longer visibility timeout, or extend it in time.';
+        DETAIL = 'The record was already settled, its visibility timeout expired and it was taken back, or its queue was reset or deleted.',
+        HINT = 'Roll back the work for this record. If the work takes longer than the visibility timeout, extend the timeout.';
 END
 $$;
 

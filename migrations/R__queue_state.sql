@@ -171,10 +171,19 @@ BEGIN
         RAISE EXCEPTION 'trigger % on table % calls a function that is reserved for DELETE on __PREFIX___kafka_queue',
             TG_NAME, TG_RELID::regclass USING ERRCODE = 'insufficient_privilege';
     END IF;
-    PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(OLD.consumer_group, OLD.topic_id, OLD.partition_id))
-      FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = OLD.topic_id;
-    DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_state s WHERE s.queue_id = OLD.id;
-    PERFORM __SCHEMA__.__PREFIX___kafka_queue_clear(OLD.id);
+    IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = OLD.topic_id) THEN
+        PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(OLD.consumer_group, OLD.topic_id, OLD.partition_id));
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_state s WHERE s.queue_id = OLD.id;
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_clear(OLD.id);
+    ELSE
+        -- Deleting a topic does not wait for workers. The few rows that they have locked remain, and nothing reads them.
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_state s WHERE s.queue_id = OLD.id;
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_delivery WHERE ctid = ANY (ARRAY(
+            SELECT d.ctid FROM __SCHEMA__.__PREFIX___kafka_queue_delivery d WHERE d.queue_id = OLD.id FOR UPDATE SKIP LOCKED));
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_receipt WHERE ctid = ANY (ARRAY(
+            SELECT r.ctid FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r WHERE r.queue_id = OLD.id FOR UPDATE SKIP LOCKED));
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = OLD.id;
+    END IF;
     DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_dead d WHERE d.queue_id = OLD.id;
     RETURN NULL;
 END

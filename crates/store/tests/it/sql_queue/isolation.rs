@@ -99,6 +99,19 @@ async fn a_long_transaction_can_acknowledge_a_record_that_another_session_keeps_
 }
 
 #[tokio::test]
+async fn deleting_a_topic_does_not_wait_for_an_open_acknowledgment() {
+    let database = TestDatabase::new().await;
+    let mut owner = Session::with_backlog(&database, 1, 3).await;
+    let jobs = owner.receive(3).await;
+    let mut slow = begin(&database, "READ COMMITTED").await;
+    slow.ack(&jobs[..1]).await;
+    owner.run("DELETE FROM q_topic").await;
+    assert_eq!(slow.settle("reject($1)", &jobs[1..2]).await, Ok(1));
+    slow.run("COMMIT").await;
+    assert_eq!(owner.text("SELECT count(*) FROM q_kafka_queue_dead").await, "0");
+}
+
+#[tokio::test]
 async fn an_open_receive_delays_no_acknowledgment_and_no_other_partition() {
     let database = TestDatabase::new().await;
     let mut other = Session::with_backlog(&database, 2, 0).await;
