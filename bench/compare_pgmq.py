@@ -24,8 +24,8 @@ class Comparison(SqlQueue):
         self.options = options
 
     def lanes(self, bench: Bench) -> list[str]:
-        return [lane for lane in super().lanes(bench) if self.options.per_call in (None, lane.split(", ")[1])
-                and (self.options.one_partition or not lane.startswith("one partition"))]
+        systems = ["gateway", "pgmq", *(["one partition"] if self.options.one_partition else [])]
+        return [f"{system}, {per_call}" for per_call in self.options.per_call for system in systems]
 
     def install(self, bench: Bench) -> None:
         super().install(bench)
@@ -62,7 +62,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--gateway", type=Path, default=ROOT / "target/release/pgqueue-gateway", help="the binary that creates the schema")
     parser.add_argument("--sql", type=Path, nargs="+", default=[], help="migration scripts to apply over the binary's functions")
-    parser.add_argument("--per-call", choices=["1", "100"], help="measure only this number of records per call")
+    parser.add_argument("--per-call", nargs="+", type=int, choices=[100, 1], default=[100, 1], help="records per call (default: both)")
     parser.add_argument("--one-partition", action="store_true", help="also measure a topic with one partition")
     parser.add_argument("--rounds", type=int, default=5, help="number of rounds (default 5)")
     parser.add_argument("--statements", action="store_true", help="list the slowest statements inside the functions; slows them down")

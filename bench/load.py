@@ -16,8 +16,8 @@ class Load:
     most_rounds = 100
     #: False if the load starts its own servers and must run while the shared PostgreSQL and Kafka are stopped.
     uses_shared_servers = True
-    #: False if the lanes must follow each other without a checkpoint in between.
-    settles_between_lanes = True
+    #: True if the lanes follow each other without a checkpoint, and in reverse order in every other round.
+    is_interleaved = False
 
     def rounds(self, bench, requested):
         return min(requested, self.most_rounds)
@@ -122,11 +122,11 @@ class Sizes:
     rebalance_records_per_s: int = 200
     rebalance_joins: int = 9
     rebalance_idle_seconds: int = 24
-    queue_rounds: int = 11
+    queue_rounds: int = 16
     #: Of a round at 100 records per call, and at one record per call.
     queue_round_records: int = 32_000
     queue_round_calls: int = 2_000
-    queue_jvm_warm_up_records: int = 3_000_000
+    queue_jvm_warm_up_records: int = 2_000_000
     queue_pings: int = 50
     queue_flow_per_s: int = 1_000
 

@@ -38,7 +38,7 @@ class Lane:
 class QueueLoad(Load):
     """Rounds are short and follow each other without a pause, so that both sides of a ratio meet the same noise."""
 
-    settles_between_lanes = False
+    is_interleaved = True
 
     def rounds(self, bench: "Bench", requested: int) -> int:
         return int(bench.sizes.queue_rounds)

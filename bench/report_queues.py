@@ -9,12 +9,13 @@ from report_tables import MISSING, SYSTEMS, Run, cell, number, table
 
 def ratio(run: Run, metric: str, lane: str, base: str) -> str:
     value = Found(run["lanes"]).ratio(metric, lane, base)
-    return MISSING if value is None or lane == base else f"{value:.2f}"
+    return MISSING if value is None else f"{value:.2f}"
 
 
 def sql_queue(run: Run, sizes: Sizes) -> list[str]:
     systems = {"gateway": f"`receive` and `ack`, {PARTITIONS} partitions", "one partition": "`receive` and `ack`, one partition",
-               "pgmq": "[pgmq](../../bench/workers/requirements.txt), `read` and `delete`"}
+               "pgmq": "[pgmq](../../bench/workers/requirements.txt), `read` and `delete`",
+               "vacuumed pgmq": "pgmq, vacuumed before every round"}
     rows = [[title, str(per_call), cell(run, f"{system}, {per_call}", "records_per_s"),
              ratio(run, "records_per_s", f"{system}, {per_call}", f"pgmq, {per_call}")]
             for per_call in LIMITS for system, title in systems.items()]
@@ -25,6 +26,8 @@ def sql_queue(run: Run, sizes: Sizes) -> list[str]:
         f"""The queues take turns for {sizes.queue_rounds} rounds, after one round of warm-up. A round has {sizes.queue_round_records:,}
         records at {PER_CALL} per call and {sizes.queue_round_calls:,} at one per call. Ratios are medians of the rounds' ratios. The
         run fails unless every record is received exactly once.""",
+        """Until its table is vacuumed, pgmq's `read` passes over the index entries of deleted messages. Autovacuum has its default
+        settings, so pgmq can slow down during the run. A second pgmq queue is vacuumed outside the measured time.""",
         table(["Queue", "Records per call", "Records/s", "Ratio to pgmq"], rows),
     ]
 

@@ -133,8 +133,8 @@ def measure(bench, load, rounds):
     found = {}
     with load.prepared(bench) as prepared:
         for number in range(load.rounds(bench, rounds)):
-            for lane in load.lanes(bench):
-                if load.settles_between_lanes:
+            for lane in load.lanes(bench)[::-1 if load.is_interleaved and number % 2 else 1]:
+                if not load.is_interleaved:
                     bench.settle()
                 measured = load.measure(bench, lane, prepared)
                 found.setdefault(lane, []).append(measured)
