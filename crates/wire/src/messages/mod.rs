@@ -6,6 +6,8 @@
 mod generated;
 mod kinds;
 mod structure;
+#[cfg(test)]
+mod tests;
 mod value;
 
 pub use generated::*;
