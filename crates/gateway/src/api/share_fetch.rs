@@ -9,7 +9,8 @@
 //! - Records are acquired before `MinBytes` is reached. The request then waits for at most a quarter of the lock duration,
 //!   and not at all once it has `MaxRecords`.
 //! - A request divides `MaxRecords` among its topics that have a backlog. Kafka only rotates them between requests.
-//! - The group need not have members. If its ID belongs to ordinary consumers, partitions get GROUP_ID_NOT_FOUND.
+//! - If the group ID belongs to ordinary consumers, partitions get GROUP_ID_NOT_FOUND.
+//! - A response in which every partition has an error is delayed by up to 250 ms, because clients retry immediately.
 //! - A throttled response keeps its records, which Kafka leaves locked and undelivered.
 
 mod acquire;
@@ -71,7 +72,7 @@ pub(super) async fn handle(
     if request.share_session_epoch == FINAL_EPOCH {
         ctx.shared.share_sessions.close(&session).await;
     }
-    if has_only(&response, ctx.api.unavailable) {
+    if has_only_errors(&response) {
         // Clients retry immediately.
         ctx.disconnected.run_until_cancelled(sleep(max_wait(request).min(POLL_INTERVAL))).await;
     }
@@ -86,10 +87,13 @@ fn failed(failure: Failure) -> ShareFetchResponse {
     ShareFetchResponse::default().with_error_code(failure.code.code()).with_error_message(failure.message())
 }
 
-/// Whether the response has partitions, and all of them have this error.
-fn has_only(response: &ShareFetchResponse, code: ErrorCode) -> bool {
+/// Whether the response has partitions, and all of them have an error that a retry elsewhere would not avoid.
+fn has_only_errors(response: &ShareFetchResponse) -> bool {
     let mut partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
-    !response.responses.is_empty() && partitions.all(|partition| partition.error_code == code.code())
+    !response.responses.is_empty()
+        && partitions.all(|partition| {
+            ![ErrorCode::None.code(), ErrorCode::NotLeaderOrFollower.code()].contains(&partition.error_code)
+        })
 }
 
 fn max_wait(request: &ShareFetchRequest) -> Duration {

@@ -68,7 +68,7 @@ metrics! {
         APPEND_QUEUE_BYTES: Gauge, "kafka_append_queue_bytes", [],
             "Size of the records waiting to be written to PostgreSQL";
         PARKED_FETCHES: Gauge, "kafka_parked_fetches", [],
-            "Fetch requests waiting for new records";
+            "Fetch and ShareFetch requests waiting for new records";
         TAIL_CACHE_READS: Counter, "kafka_tail_cache_reads", ["result"],
             "Reads served from the in-memory tail cache (hit), from a prefetch (ahead) or by a new PostgreSQL query \
              (miss)";

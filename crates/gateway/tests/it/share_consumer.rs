@@ -25,6 +25,7 @@ use crate::{
     group_requests::{group, text},
     roles::run,
     samples::{self, creatable},
+    share_groups,
 };
 
 pub(crate) const GROUP: &str = "workers";
@@ -59,6 +60,8 @@ impl Fixture {
         fixture.topic_id = fixture.create_topic(TOPIC, 1).await;
         fixture.configure_topic(TOPIC, "pgqueue.storage.format", format).await;
         fixture.configure_group("share.auto.offset.reset", "earliest").await;
+        // Only a group with members can start in a topic. Like Kafka, ShareFetch does not check who they are.
+        assert_eq!(fixture.admin.call(1, share_groups::join(GROUP, "member", TOPIC)).await.error_code, 0);
         fixture
     }
 

@@ -8,6 +8,7 @@ use crate::{
     group_requests::{self, commit, committed, fetched, text},
     samples::{delete_records, topic_name},
     share_consumer::*,
+    share_groups,
 };
 
 #[tokio::test(flavor = "multi_thread")]
@@ -135,13 +136,20 @@ async fn the_offset_reset_applies_to_every_partition_at_the_first_fetch() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_session_starts_again_after_its_offsets_are_deleted() {
+async fn only_a_group_with_members_starts_again_after_its_offsets_are_deleted() {
     let mut fixture = Fixture::new("rows").await;
     fixture.produce(0..2).await;
     let mut a = fixture.consumer("a").await;
     assert_eq!(a.fetch(9).await, deliveries(0..2, 1));
     fixture.sql("SELECT queue.metadata_queue_kafka_queue_delete('workers', NULL)").await;
     assert_eq!(a.fetch(9).await, deliveries(0..2, 1));
+
+    assert_eq!(fixture.admin.call(1, share_groups::heartbeat(GROUP, "member", -1)).await.error_code, 0);
+    assert_eq!(share_groups::delete(&mut fixture.admin, GROUP).await, 0);
+    for request in [a.fetch_request(9, &[]), open_request(GROUP, "b", a.topic_id)] {
+        assert_eq!(fetch_error(&a.client.call(2, request).await), ErrorCode::UnknownServerError);
+    }
+    assert_eq!(share_groups::list(&mut fixture.admin).await, [""; 0]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -23,12 +23,14 @@ statements! {
 
     exchange: include_str!("exchange.sql");
 
-    /// ($1 group, $2 topic) → has_other_type, is_started. A simple consumer's group has only committed offsets.
+    /// ($1 group, $2 topic) → has_other_type, has_members, is_started. A simple consumer's group has only committed offsets.
     position: "SELECT {has_other_type} \
           OR NOT EXISTS (SELECT FROM {kafka_group} g WHERE g.group_id = $1) \
           AND NOT EXISTS (SELECT FROM {kafka_queue} q WHERE q.consumer_group = $1 AND q.topic_id = $2) \
           AND EXISTS (SELECT FROM {consumer_offset} o WHERE o.consumer_group = $1 AND o.kafka_offset IS NOT NULL) \
-          AS has_other_type, {kafka_queue_is_started}($1, $2) AS is_started";
+          AS has_other_type, \
+          EXISTS (SELECT FROM {kafka_group} g WHERE g.group_id = $1 AND g.has_members) AS has_members, \
+          {kafka_queue_is_started}($1, $2) AS is_started";
 
     /// ($1 group, $2 topic, $3 start offsets).
     start: "SELECT {kafka_queue_start}($1, $2, $3) WHERE NOT {has_other_type}";
@@ -104,7 +106,7 @@ pub struct Exchanged {
     pub acquired: BTreeMap<i32, Vec<AcquiredRun>>,
     /// The database's recovery epoch, if records were acquired and it has one.
     pub recovery_epoch: Option<i32>,
-    /// Nothing was acquired because the topic is [`SharePosition::NotStarted`].
+    /// Nothing was acquired because the group has no position in the topic.
     pub needs_start: bool,
 }
 
@@ -114,6 +116,8 @@ pub enum SharePosition {
     Started,
     /// [`Queues::start`] must be called first.
     NotStarted,
+    /// Not started, and the group is empty or does not exist. Starting it would undo a deletion.
+    NoMembers,
     /// The group ID belongs to ordinary consumers.
     OtherGroupType,
 }
@@ -146,7 +150,8 @@ impl Queues {
         Ok(match (row.try_get("has_other_type")?, row.try_get("is_started")?) {
             (true, _) => SharePosition::OtherGroupType,
             (false, true) => SharePosition::Started,
-            (false, false) => SharePosition::NotStarted,
+            (false, false) if row.try_get("has_members")? => SharePosition::NotStarted,
+            (false, false) => SharePosition::NoMembers,
         })
     }
 

@@ -8,7 +8,7 @@ use std::{
 
 use store::{
     AcknowledgeType, Acknowledgements, AcquireRequest, AcquiredRun, Exchanged, Isolation, LogEnd, Offset, PartitionKey,
-    Reader, SharePosition, StoreError, Topic,
+    Reader, StoreError, Topic,
 };
 use tokio::time::{Instant, sleep};
 use tracing::debug;
@@ -115,8 +115,14 @@ impl<'a> Acquirer<'a> {
         }
     }
 
+    /// Also replaces earlier errors, such as the conflict with a deletion that precedes UNKNOWN_TOPIC_ID.
     pub(super) fn fail_all(&mut self, topic: &Topic, partitions: &[PartitionKey], failure: Failure) {
-        partitions.iter().for_each(|key| self.fail(name(topic, *key), failure));
+        for partition in partitions.iter().map(|key| name(topic, *key)) {
+            if let Some(Err(earlier)) = self.outcomes.get_mut(&partition) {
+                *earlier = failure;
+            }
+            self.fail(partition, failure);
+        }
     }
 
     /// Acquires and reads one of `shares` equal parts of the remaining records and bytes.
@@ -141,10 +147,8 @@ impl<'a> Acquirer<'a> {
         let Exchanged { acquired, recovery_epoch, .. } = match self.exchange(topic, request).await {
             Ok(Some(exchanged)) => exchanged,
             Ok(None) => return,
-            Err(error) => {
-                self.fail_all(topic, &claim.partitions, Failure::of_store(self.ctx, &error));
-                // The topics that follow are not held up by an error in this one, unless PostgreSQL is unavailable.
-                self.must_respond |= error.may_have_committed();
+            Err(failure) => {
+                self.fail_all(topic, &claim.partitions, failure);
                 return claim.finish(|_| true);
             }
         };
@@ -166,17 +170,23 @@ impl<'a> Acquirer<'a> {
     }
 
     /// `None` if the member can no longer receive records.
-    async fn exchange(&mut self, topic: &Topic, request: AcquireRequest<'_>) -> Result<Option<Exchanged>, StoreError> {
+    async fn exchange(&mut self, topic: &Topic, request: AcquireRequest<'_>) -> Result<Option<Exchanged>, Failure> {
         let (ctx, session) = (self.ctx, self.session);
         let _turn = session.turn.lock().await;
         if self.is_abandoned() {
             return Ok(None);
         }
-        let exchanged = self.acknowledgements.exchange(ctx, session, &self.config, Some(request)).await?;
-        if exchanged.needs_start && start(ctx, &session.group_id, topic).await? != SharePosition::OtherGroupType {
-            return self.acknowledgements.exchange(ctx, session, &self.config, Some(request)).await.map(Some);
+        let mut failed = |error: StoreError| {
+            // An error in one topic holds up the others only if PostgreSQL is unavailable.
+            self.must_respond |= matches!(error, StoreError::Unavailable(_));
+            Failure::of_store(ctx, &error)
+        };
+        let mut exchanged = self.acknowledgements.exchange(ctx, session, &self.config, Some(request)).await;
+        if exchanged.as_ref().is_ok_and(|exchanged| exchanged.needs_start) {
+            start(ctx, &session.group_id, topic).await.map_err(&mut failed)??;
+            exchanged = self.acknowledgements.exchange(ctx, session, &self.config, Some(request)).await;
         }
-        Ok(Some(exchanged))
+        exchanged.map(Some).map_err(failed)
     }
 
     /// Adds newly acquired runs to the partition's delivery.

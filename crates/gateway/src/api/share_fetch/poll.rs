@@ -2,7 +2,7 @@
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
-use store::{LogEnd, PartitionKey, SharePosition, StoreError, Topic, TopicRef};
+use store::{LogEnd, PartitionKey, StoreError, Topic, TopicRef};
 use tokio::time::{Instant, sleep_until, timeout_at};
 use wire::ErrorCode;
 
@@ -28,6 +28,14 @@ struct Source {
 /// Acquires records until the request has enough, a partition fails, or its time is up.
 pub(super) async fn poll(acquirer: &mut Acquirer<'_>, partitions: &[SharePartition]) {
     if let Err(error) = try_poll(acquirer, partitions).await {
+        if error.is_contended() {
+            // The conflict may be the deletion of a topic, which has its own error code.
+            let topics: Vec<_> =
+                partitions.chunk_by(|a, b| a.topic_id == b.topic_id).map(|of| of[0].topic_id).collect();
+            if acquirer.ctx.refresh(topics.into_iter().map(TopicRef::Id)).await.is_ok() {
+                let _ = resolve(acquirer, partitions).await;
+            }
+        }
         let failure = Failure::of_store(acquirer.ctx, &error);
         partitions.iter().for_each(|partition| acquirer.fail(*partition, failure));
     }
@@ -131,8 +139,7 @@ async fn start_topics(acquirer: &mut Acquirer<'_>, sources: &mut Vec<Source>) ->
     let session = acquirer.session;
     for Source { topic, partitions } in std::mem::take(sources) {
         if !session.is_started(topic.topic_id) {
-            if start(acquirer.ctx, &session.group_id, &topic).await? == SharePosition::OtherGroupType {
-                let failure = Failure::new(ErrorCode::GroupIdNotFound, "The group is not a share group.");
+            if let Err(failure) = start(acquirer.ctx, &session.group_id, &topic).await? {
                 acquirer.fail_all(&topic, &partitions, failure);
                 continue;
             }

@@ -3,27 +3,39 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use store::{Offset, PartitionKey, SharePosition, StoreError, Topic, TopicRef};
+use wire::ErrorCode;
 
-use crate::{config::ShareOffsetReset, context::RequestContext};
+use crate::{api::share_request::Failure, config::ShareOffsetReset, context::RequestContext};
 
-/// Gives the group a position in the topic if it has none. Returns the position that it had before.
-pub(super) async fn start(ctx: &RequestContext, group_id: &str, topic: &Topic) -> Result<SharePosition, StoreError> {
-    if group_id.is_empty() {
-        // No member can join such a group.
-        return Ok(SharePosition::OtherGroupType);
-    }
+/// Gives the group a position in the topic if it has none. The inner error says why it cannot have one.
+pub(super) async fn start(
+    ctx: &RequestContext,
+    group_id: &str,
+    topic: &Topic,
+) -> Result<Result<(), Failure>, StoreError> {
     let store = &ctx.shared.store;
-    let position = store.queues.share_position(group_id, topic.id).await?;
-    if position == SharePosition::NotStarted {
-        // Neither may come from a cache: a partition that is left out here starts at its earliest record.
-        let reset = ctx.shared.coordinator.share_delivery_config(group_id, true).await?.offset_reset;
-        let by_id = [TopicRef::Id(topic.topic_id)];
-        store.catalog.refresh(&by_id).await?;
-        if let Some(topic) = store.catalog.find(&by_id).await?.pop().flatten() {
+    match store.queues.share_position(group_id, topic.id).await? {
+        SharePosition::Started => {}
+        SharePosition::OtherGroupType => {
+            return Ok(Err(Failure::new(ErrorCode::GroupIdNotFound, "The group is not a share group.")));
+        }
+        SharePosition::NoMembers => {
+            // Kafka's code. Clients keep fetching after it, so an expired member recovers when it has joined again.
+            let message = "The group has no offsets for the topic and no members. Join the group first.";
+            return Ok(Err(Failure::new(ErrorCode::UnknownServerError, message)));
+        }
+        SharePosition::NotStarted => {
+            // Neither may come from a cache: a partition that is left out here starts at its earliest record.
+            let reset = ctx.shared.coordinator.share_delivery_config(group_id, true).await?.offset_reset;
+            let by_id = [TopicRef::Id(topic.topic_id)];
+            store.catalog.refresh(&by_id).await?;
+            let Some(topic) = store.catalog.find(&by_id).await?.pop().flatten() else {
+                return Ok(Err(ErrorCode::UnknownTopicId.into()));
+            };
             store.queues.start(group_id, topic.id, &start_offsets(ctx, &topic, reset).await?).await?;
         }
     }
-    Ok(position)
+    Ok(Ok(()))
 }
 
 async fn start_offsets(

@@ -39,6 +39,7 @@ impl Log {
         if let [run] = runs.as_slice()
             && may_use_tail
             && reader.role.is_none()
+            && !self.state.tail.is_off()
             && let Some(records) = self.read_run_from_tail(partition, run)
         {
             self.state.counters.read(ReadFrom::Tail);
