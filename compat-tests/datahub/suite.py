@@ -11,6 +11,7 @@ import both_ways  # noqa: E402, F401
 import concurrent_writers  # noqa: E402, F401
 import one_group  # noqa: E402, F401
 import pgqueue_alone  # noqa: E402, F401
+import queue_handover  # noqa: E402, F401
 import schema_again  # noqa: E402, F401
 from harness import Tally  # noqa: E402
 from sides import Context  # noqa: E402
