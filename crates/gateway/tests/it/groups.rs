@@ -318,7 +318,8 @@ async fn a_topic_made_anew_has_no_old_commits() {
 async fn postgres_goes_away_and_nobody_loses_membership() {
     let gateway = TestGateway::start_on(TestDatabase::on_private_server().await, fast).await;
     let (mut one, mut two) = (with_topic(&gateway).await, gateway.client().await);
-    let first = joined(&mut one, 9, "g").await;
+    // The member sends no heartbeat while PostgreSQL stops and two requests fail, which is slow on a busy machine.
+    let first = one.call(3, join("g", "").with_session_timeout_ms(60_000)).await;
     assert_eq!(one.call(5, sync(5, "g", &first)).await.error_code, 0);
     gateway.database().server().stop(StopMode::Immediate).unwrap();
 
