@@ -28,6 +28,30 @@ BEGIN
 END
 $$;
 
+-- step: waiting when there are more workers than partitions
+-- If every partition is locked, waits briefly for one and returns whether it now holds that lock. The caller can then acquire in
+-- one statement, which keeps the turn of each worker short.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_wait_for_turn(grp text, topic text)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    source   record;
+    lock_key bigint;
+BEGIN
+    SELECT t.id, t.partition_count INTO source FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = topic;
+    IF NOT FOUND OR grp IS NULL THEN
+        RETURN false;
+    END IF;
+    FOR p IN 0 .. source.partition_count - 1 LOOP
+        lock_key := __SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, source.id, p);
+        IF (CASE WHEN pg_try_advisory_lock_shared(lock_key) THEN pg_advisory_unlock_shared(lock_key) END) THEN
+            RETURN false;
+        END IF;
+    END LOOP;
+    RETURN __SCHEMA__.__PREFIX___kafka_wait_for_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, source.id, (__SCHEMA__.__PREFIX___kafka_queue_rotation() % source.partition_count)::int));
+END
+$$;
+
 -- step: receive
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___receive(
     consumer_group text, topic text, max_records int DEFAULT 1, visibility_timeout interval DEFAULT '30 seconds')
@@ -44,12 +68,13 @@ SET jit = off
 AS $$
 #variable_conflict use_column
 DECLARE
-    source   record;
-    delivery record;
-    received int;
+    source     record;
+    delivery   record;
+    received   int;
+    has_waited boolean;
 BEGIN
-    IF current_setting('transaction_isolation') = 'read committed' AND max_records > 0
-        AND visibility_timeout > '0' AND visibility_timeout <= '100 years' THEN
+    WHILE current_setting('transaction_isolation') = 'read committed' AND max_records > 0
+        AND visibility_timeout > '0' AND visibility_timeout <= '100 years' LOOP
         -- See kafka_queue_busy.
         RETURN QUERY
         WITH busy AS MATERIALIZED (
@@ -83,7 +108,10 @@ BEGIN
             RETURN;
         END IF;
         max_records := max_records - received;
-    END IF;
+        EXIT WHEN received > 0 OR has_waited;
+        EXIT WHEN NOT __SCHEMA__.__PREFIX___kafka_queue_wait_for_turn(consumer_group, topic);
+        has_waited := true;
+    END LOOP;
     SELECT t AS topic, ARRAY(SELECT generate_series(0, t.partition_count - 1)) AS partitions, __SCHEMA__.__PREFIX___kafka_queue_has_priorities(t) AS has_priorities,
            EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = $1 AND q.topic_id = t.id AND q.partition_id = -1) AS is_registered
       INTO source FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = $2 AND t.kafka_deleted_at IS NULL;
