@@ -11,7 +11,7 @@ root=$(cd "$here/../.." && pwd)
 work=${COMPAT_WORK:-$root/.dev/compat}/postgres
 
 declare -A quick=(
-  [store]="append:: locked:: migrate:: offsets:: read:: retention:: server:: server_settings:: slots:: sql_queue::model::"
+  [store]="append:: locked:: migrate:: offsets:: read:: retention:: server:: server_settings:: slots:: sql_queue::isolation::"
   [gateway]="every_version:: notify:: roles::"
 )
 
