@@ -20,6 +20,8 @@
 //!
 //! Rules: `ReplicaManager.fetchMessages`, `readFromLog`, `FetchManager`; KIP-74 for the byte limits.
 
+mod prefetch;
+
 use std::{sync::LazyLock, time::Duration};
 
 use bytes::Bytes;
@@ -35,6 +37,7 @@ use wire::{
     batch::{Compression, recompress},
 };
 
+use self::prefetch::Prefetcher;
 use super::leader_epoch;
 use crate::{
     broker::{self, Broker},
@@ -240,6 +243,8 @@ async fn read(
     let is_elsewhere = !rack.is_empty() && ctx.shared.config.broker_rack.as_deref() != Some(rack);
     let leadership = ctx.shared.store.cluster.leadership().filter(|_| is_elsewhere);
     let late = deadline.max(Instant::now() + READ_TIME);
+    let reader = Reader { isolation, role: ctx.session.principal().role().map(|role| &**role) };
+    let mut prefetcher = ends.as_ref().ok().map(|ends| Prefetcher::new(&ctx.shared.store.log, session, ends, reader));
     let mut has_news = false;
     for (number, partition) in session.due() {
         let is_done = read.is_full() || has_news && Instant::now() >= late || ctx.disconnected.is_cancelled();
@@ -268,7 +273,10 @@ async fn read(
                 let at_least_one = read.bytes == 0 && read.limit > 0;
                 let limit = ReadLimit { max_bytes: partition.max_bytes.min(left), at_least_one };
                 let is_compacted = topic.is_some_and(|topic| topic.config.compacted);
-                read_partition(ctx, partition, key, limit, end, is_compacted, isolation).await
+                if let Some(prefetcher) = &mut prefetcher {
+                    prefetcher.start_after(key, left);
+                }
+                read_partition(ctx, partition, key, limit, end, is_compacted, reader).await
             }
         };
         let bytes = answer.records.as_ref().map_or(0, Bytes::len);
@@ -302,7 +310,7 @@ async fn read_partition(
     limit: ReadLimit,
     end: LogEnd,
     is_compacted: bool,
-    isolation: Isolation,
+    reader: Reader<'_>,
 ) -> (PartitionData, bool) {
     let fetched_in = (key, partition.last_fetched_epoch);
     match ctx.shared.store.recovery.epoch_ends([fetched_in]).await.map(|ends| ends.get(&fetched_in).copied()) {
@@ -314,7 +322,6 @@ async fn read_partition(
         Ok(_) => {}
         Err(error) => return (without_records(partition.index, code(ctx, &error), None), false),
     }
-    let reader = Reader { isolation, role: ctx.session.principal().role().map(|role| &**role) };
     match ctx.shared.store.log.fetch(key, partition.offset, limit, end, is_compacted, reader).await {
         Ok(fetched) => (answered(partition.index, fetched.end, fetched.records), fetched.is_cut),
         Err(ReadError::OffsetOutOfRange(end)) => {

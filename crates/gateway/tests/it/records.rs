@@ -13,7 +13,10 @@ use kafka_protocol::messages::{
 use testkit::{Client, TestGateway};
 use wire::batch::{BatchBuilder, TimestampType};
 
-use crate::samples::{creatable, fetch, produce, topic_name};
+use crate::{
+    metrics::until,
+    samples::{creatable, fetch, produce, topic_name},
+};
 
 type Record<'a> = (i64, Option<&'a [u8]>, &'a [u8]);
 
@@ -111,6 +114,36 @@ async fn byte_limits_of_each_partition() {
     }
     let sizes = sizes(&mut client, 3_000).await;
     assert!(sizes[1..].iter().all(|size| (2_000..=3_000).contains(size)), "{sizes:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn later_partitions_of_a_fetch_are_prefetched_if_they_fit() {
+    let gateway = TestGateway::start().await;
+    let mut client = gateway.client().await;
+    create(&mut client, "t", 8, &[]).await;
+    let size = |partition: usize| 1_000 + 100 * partition;
+    for partition in (0..8).filter(|partition| *partition != 2) {
+        store(&mut client, "t", partition as i32, records(&[(0, None, &vec![b'x'; size(partition)])])).await;
+    }
+    let reads = async |ahead: f64, miss: f64| {
+        until(gateway.http_address(), |found| {
+            let count = |result| found.get(&format!("kafka_tail_cache_reads_total{{result=\"{result}\"}}")).copied();
+            (count("ahead"), count("miss")) == (Some(ahead), Some(miss))
+        })
+        .await;
+    };
+    let mut assert_complete = async |max_bytes| {
+        let response = client.call(11, fetch_all("t", 8, 100_000).with_max_bytes(max_bytes)).await;
+        for (partition, answer) in response.responses[0].partitions.iter().enumerate() {
+            let expected = if partition == 2 { 0..1 } else { size(partition)..size(partition) + 100 };
+            assert!(expected.contains(&answer.records.as_ref().unwrap().len()), "partition {partition}");
+        }
+    };
+    assert_complete(1_000_000).await;
+    reads(6.0, 1.0).await;
+    // Each partition's limit now depends on what the earlier ones return.
+    assert_complete(150_000).await;
+    reads(6.0, 8.0).await;
 }
 
 /// Kafka counts a partition that has more than its limit lets in as full (`DelayedFetch.tryComplete`).

@@ -129,6 +129,10 @@ impl TailCache {
         Some(Range { records, first_offset: Some(offset), next_offset, is_cut })
     }
 
+    pub(super) fn has_entry(&self, partition: PartitionKey, offset: Offset) -> bool {
+        self.lock().partitions.get(&partition).and_then(|entries| entries.get(&offset)).is_some_and(Entry::is_fresh)
+    }
+
     /// The consecutive entries that contain all of `offsets`, if there are such entries.
     pub(super) fn covering(&self, partition: PartitionKey, offsets: &std::ops::Range<Offset>) -> Option<Vec<Bytes>> {
         let state = self.lock();

@@ -53,6 +53,23 @@ async fn an_append_after_another_writer_takes_two() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_read_takes_one_round_trip_and_the_pool_check() {
+    let database = TestDatabase::new().await;
+    let (log, counter) = counted(&database).await;
+    let mut counts = Vec::new();
+    for (partition, bytes) in [(0, 10), (1, 100_000)] {
+        log.append(partition, plain(&["x".repeat(bytes).as_str(); 5])).await.unwrap();
+        let read = async || {
+            assert_eq!(log.read(partition, 0, 1 << 20).await.unwrap().len(), 5);
+            // The pool checks a returned connection in the background. Count that check in this repetition.
+            tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+        };
+        counts.push(counter.fewest(read).await);
+    }
+    assert!((1..=2).contains(&counts[0]) && counts[1] <= 2, "{counts:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_transaction_with_records_and_an_offset_takes_six() {
     let database = TestDatabase::new().await;
     let (mut log, counter) = counted(&database).await;

@@ -37,6 +37,8 @@ struct Expected {
     /// What the read may bring at the most.
     bytes: usize,
     reading: Reading,
+    /// An earlier read ended at this place.
+    is_sequential: bool,
 }
 
 #[derive(Default)]
@@ -51,20 +53,37 @@ struct State {
     is_looked_after: bool,
 }
 
+impl State {
+    fn has_room(&self, bytes: usize) -> bool {
+        self.expected.values().map(|expected| expected.bytes).sum::<usize>() + bytes <= MOST_BYTES
+    }
+}
+
 impl ReadAhead {
-    /// `None`: nobody was expected here.
-    pub(super) fn take(&self, place: Place) -> Option<Reading> {
-        self.lock().expected.remove(&place).map(|expected| expected.reading)
+    /// Removes the read that was started for this place, and tells whether an earlier read ended here.
+    pub(super) fn take(&self, place: Place) -> (Reading, bool) {
+        self.lock().expected.remove(&place).map_or((None, false), |expected| (expected.reading, expected.is_sequential))
+    }
+
+    /// Calls `read` unless this place is being read already or memory is short. Returns the same as [`ReadAhead::expect`].
+    pub(super) fn start(&self, place: Place, bytes: usize, read: impl FnOnce() -> Reading) -> bool {
+        let mut state = self.lock();
+        let known = state.expected.get(&place);
+        if known.is_some_and(|known| known.reading.is_some()) || !state.has_room(bytes) {
+            return false;
+        }
+        let is_sequential = known.is_some();
+        state.expected.insert(place, Expected { since: Instant::now(), bytes, reading: read(), is_sequential });
+        !std::mem::replace(&mut state.is_looked_after, true)
     }
 
     /// A reader is expected, for whom `read` begins if there is room for so many bytes. `true`: the caller has to see to it
     /// that [`ReadAhead::drop_old`] is called from now on.
     pub(super) fn expect(&self, place: Place, bytes: usize, read: impl FnOnce() -> Reading) -> bool {
         let mut state = self.lock();
-        let has_room = state.expected.values().map(|expected| expected.bytes).sum::<usize>() + bytes <= MOST_BYTES;
-        let reading = if has_room { read() } else { None };
+        let reading = if state.has_room(bytes) { read() } else { None };
         let bytes = if reading.is_some() { bytes } else { 0 };
-        state.expected.insert(place, Expected { since: Instant::now(), bytes, reading });
+        state.expected.insert(place, Expected { since: Instant::now(), bytes, reading, is_sequential: true });
         !std::mem::replace(&mut state.is_looked_after, true)
     }
 
@@ -104,8 +123,8 @@ mod tests {
     fn one_caller_looks_after_it_until_nobody_is_expected() {
         let ahead = ReadAhead::default();
         assert!(ahead.expect(PLACE, 0, || None));
-        assert!(matches!(ahead.take(PLACE), Some(None)));
-        assert!(ahead.take(PLACE).is_none());
+        assert!(matches!(ahead.take(PLACE), (None, true)));
+        assert!(matches!(ahead.take(PLACE), (None, false)));
         assert!(!ahead.expect(PLACE, 0, || None), "somebody does already");
         assert!(ahead.drop_old(), "not old");
         ahead.take(PLACE);
@@ -121,9 +140,13 @@ mod tests {
         let at = |offset| Place { offset: Offset::new(offset), ..PLACE };
         ahead.expect(at(0), MOST_BYTES, read);
         ahead.expect(at(1), 1, read);
-        assert!(matches!(ahead.take(at(1)), Some(None)));
-        assert!(matches!(ahead.take(at(0)), Some(Some(_))));
+        assert!(matches!(ahead.take(at(1)), (None, true)));
+        assert!(matches!(ahead.take(at(0)), (Some(_), true)));
         ahead.expect(at(1), 1, read);
-        assert!(matches!(ahead.take(at(1)), Some(Some(_))));
+        assert!(matches!(ahead.take(at(1)), (Some(_), true)));
+        ahead.start(at(0), MOST_BYTES, read);
+        ahead.start(at(1), 1, read);
+        assert!(matches!(ahead.take(at(1)), (None, false)));
+        assert!(matches!(ahead.take(at(0)), (Some(_), false)));
     }
 }

@@ -48,9 +48,8 @@ impl Log {
         act_as(&mut transaction, role).await?;
         let mut range = RangeBuilder::new(self.cluster.leader_epoch(), limit).for_reader(isolation);
         let (seqs, row_bytes) = (offset.seq()..before, self.state.waiters.row_bytes(partition));
-        let room = self.room(&mut transaction, None, partition, &seqs, limit.max_bytes, row_bytes).await;
-        let Room { rows, is_last } = room.map_err(StoreError::of_role)?;
-        let read = self.read_rows(&mut transaction, None, partition, seqs, rows.max(1), &mut range).await;
+        let room = Room { bytes: limit.max_bytes, row_bytes };
+        let read = self.read_rows(&mut transaction, None, partition, seqs, room, &mut range).await;
         let read = read.map_err(StoreError::of_role)?;
         range.row_bytes().inspect(|bytes| self.state.waiters.note_row_bytes(partition, *bytes));
         if read.left_bytes > MAX_LEFT_BYTES {
@@ -60,7 +59,7 @@ impl Log {
         } else {
             transaction.commit().await?;
         }
-        let is_cut = read.is_full || is_last || read.rows >= rows.max(1);
+        let is_cut = read.is_full || read.is_at_limit;
         let next = range.next_offset.max(offset);
         if !is_cut && next < before.offset() {
             range.pass_over(next..before.offset());

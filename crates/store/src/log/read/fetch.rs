@@ -20,7 +20,7 @@ use crate::{
 /// Rows of one read at the most; many small ones take longer than their bytes say.
 const MAX_ROWS: usize = 20_000;
 
-/// From this size on rows are weighed before they are read: half a megabyte too much costs more than one more statement.
+/// From this size on, the statement adds up the rows' sizes first, which is cheaper than transferring a row too many.
 const LARGE_ROW: usize = 4 * 1024;
 
 /// A read that has this part of its bytes left is done: the next statement would cost more than it brings.
@@ -70,7 +70,7 @@ impl Log {
         reader: Reader<'_>,
     ) -> Result<Fetched, ReadError> {
         let isolation = if reader.role.is_some() { Isolation::ReadCommitted } else { reader.isolation };
-        let has_tail = !is_compacted && reader.role.is_none() && !self.state.tail.is_off();
+        let has_tail = self.uses_tail(is_compacted, reader);
         // Whom the next appends are kept for.
         let note_reader_at_end = || {
             if has_tail {
@@ -124,6 +124,31 @@ impl Log {
         Ok(Fetched { is_cut: range.is_cut && range.next_offset < until, records: range.records, end })
     }
 
+    /// Starts the query of a [`Log::fetch`] that will follow with the same arguments, if it needs one.
+    pub fn prefetch(
+        &self,
+        partition: PartitionKey,
+        offset: Offset,
+        max_bytes: usize,
+        last: LogEnd,
+        is_compacted: bool,
+        reader: Reader<'_>,
+    ) {
+        let until = last.readable(reader.isolation);
+        if reader.role.is_some() || !(last.start..until).contains(&offset) {
+            return;
+        }
+        let is_cached = self.uses_tail(is_compacted, reader) && self.state.tail.has_entry(partition, offset);
+        // An oversized row is returned only at the start of a response, so prefetching it would read it twice.
+        if !is_cached && self.state.waiters.row_bytes(partition).is_none_or(|bytes| bytes <= max_bytes) {
+            self.start_read(Place { partition, offset, isolation: reader.isolation }, max_bytes, until);
+        }
+    }
+
+    fn uses_tail(&self, is_compacted: bool, reader: Reader<'_>) -> bool {
+        !is_compacted && reader.role.is_none() && !self.state.tail.is_off()
+    }
+
     /// SQL has deleted the last records, and whoever reads to the end has to come there.
     fn nothing_in(&self, gone: std::ops::Range<Offset>, limit: ReadLimit) -> Range {
         let mut range = RangeBuilder::new(self.cluster.leader_epoch(), limit);
@@ -164,12 +189,8 @@ impl Log {
             let one =
                 if one_by_one == 0 { None } else { self.statements_for(connection, partition, from.seq()).await? };
             let seqs = from.seq()..before;
-            let room = self.room(connection, one.as_deref(), partition, &seqs, left, row_bytes).await?;
-            if room.rows == 0 && range.rows > 0 {
-                return Ok(RangeRead { range: Range { is_cut: true, ..range.finish() }, close_connection: false });
-            }
-            let row_limit = room.rows.max(1);
-            let read = self.read_rows(connection, one.as_deref(), partition, seqs, row_limit, &mut range).await?;
+            let room = Room { bytes: left, row_bytes };
+            let read = self.read_rows(connection, one.as_deref(), partition, seqs, room, &mut range).await?;
             if one.is_some() && (read.has_hole || (read.rows == 0 && from < end)) {
                 self.state.seq_ranges.were_wrong(partition);
                 one_by_one = 0;
@@ -179,49 +200,17 @@ impl Log {
             row_bytes = range.row_bytes().or(row_bytes);
             let left = limit.max_bytes.saturating_sub(range.size());
             let is_nearly_full = range.row_bytes().is_some_and(|bytes| left < bytes.max(limit.max_bytes / LEFT_SHARE));
-            let is_done = read.is_full || room.is_last || range.rows >= MAX_ROWS || is_nearly_full;
-            if one.is_some() && read.rows < row_limit && !is_done && range.next_offset < end {
+            let is_done = read.is_full || range.rows >= MAX_ROWS || is_nearly_full;
+            if one.is_some() && !read.is_at_limit && !is_done && range.next_offset < end {
                 one_by_one -= 1; // the next one goes on
                 continue;
             }
-            if read.rows < row_limit || is_done {
+            if !read.is_at_limit || is_done {
                 let close_connection = read.left_bytes > MAX_LEFT_BYTES;
                 row_bytes.inspect(|bytes| self.state.waiters.note_row_bytes(partition, *bytes));
                 return Ok(RangeRead { range: Range { is_cut: is_done, ..range.finish() }, close_connection });
             }
         }
-    }
-
-    /// How many of the next rows have room in so many bytes. `row_bytes`: what they were last seen to weigh.
-    pub(super) async fn room(
-        &self,
-        connection: &mut PgConnection,
-        one: Option<&ReadStatements>,
-        partition: PartitionKey,
-        seqs: &std::ops::Range<Seq>,
-        bytes: usize,
-        row_bytes: Option<usize>,
-    ) -> Result<Room, StoreError> {
-        if let Some(row_bytes) = row_bytes.filter(|bytes| *bytes < LARGE_ROW) {
-            return Ok(Room { rows: (bytes / row_bytes + 1).min(MAX_ROWS), is_last: false });
-        }
-        let most = (bytes / LARGE_ROW + 2).min(MAX_ROWS);
-        let row = one
-            .unwrap_or(&self.state.read_statements)
-            .room()
-            .bind(partition.topic_id)
-            .bind(partition.partition_id)
-            .bind(seqs.start.get())
-            .bind(most as i64)
-            .bind(seqs.end.get())
-            .bind(bytes as i64)
-            .fetch_one(connection)
-            .await?;
-        let [fitting, there] = ["fitting", "there"].map(|name| row.try_get::<i64, _>(name));
-        let (fitting, there) = (fitting? as usize, there? as usize);
-        // One more than there are, so that the read finds their end.
-        let is_end = fitting == there && there < most;
-        Ok(Room { rows: if is_end { there + 1 } else { fitting }, is_last: fitting < there })
     }
 
     /// `one`: of the time partition that is asked alone.
@@ -231,22 +220,33 @@ impl Log {
         one: Option<&ReadStatements>,
         partition: PartitionKey,
         seqs: std::ops::Range<Seq>,
-        row_limit: usize,
+        room: Room,
         range: &mut RangeBuilder,
     ) -> Result<RowsRead, StoreError> {
-        let mut rows = one
-            .unwrap_or(&self.state.read_statements)
-            .read_rows()
+        let statements = one.unwrap_or(&self.state.read_statements);
+        let small_row_bytes = room.row_bytes.filter(|bytes| *bytes < LARGE_ROW);
+        let (statement, row_limit) = match small_row_bytes {
+            Some(row_bytes) => (statements.read_rows(), room.bytes / row_bytes + 1),
+            None => (statements.read_fitting_rows(), room.bytes / LARGE_ROW + 2),
+        };
+        let row_limit = row_limit.min(MAX_ROWS);
+        let statement = statement
             .bind(partition.topic_id)
             .bind(partition.partition_id)
             .bind(seqs.start.get())
             .bind(row_limit as i64)
-            .bind(seqs.end.get())
-            .fetch(connection);
+            .bind(seqs.end.get());
+        let has_sizes = small_row_bytes.is_none();
+        let mut rows = if has_sizes { statement.bind(room.bytes as i64) } else { statement }.fetch(connection);
+        let (mut expected_rows, mut omits_rows) = (row_limit, false);
         let mut read = RowsRead::default();
         let mut next_seq = seqs.start;
         let mut columns = None;
         while let Some(row) = rows.try_next().await? {
+            if has_sizes && columns.is_none() {
+                let (fitting, found): (i64, i64) = (row.try_get("fitting")?, row.try_get("found")?);
+                (expected_rows, omits_rows) = (fitting.max(1) as usize, fitting < found);
+            }
             let columns = match &columns {
                 Some(columns) => columns,
                 None => columns.insert(RecordColumns::of(&row)?),
@@ -267,12 +267,14 @@ impl Log {
             if read.is_full || !range.push(&stored) {
                 read.is_full = true;
                 // The rest is guessed from this one; a few rows are simply read to the end.
-                read.left_bytes = size * (row_limit - read.rows);
+                read.left_bytes = size * (expected_rows - read.rows);
                 if read.left_bytes > MAX_LEFT_BYTES {
                     break;
                 }
             }
         }
+        read.is_full |= omits_rows;
+        read.is_at_limit = read.rows >= row_limit;
         Ok(read)
     }
 }
@@ -283,17 +285,20 @@ pub(super) struct RangeRead {
     pub(super) close_connection: bool,
 }
 
-/// What the next statement is to read.
+/// The space for the rows of one statement.
+#[derive(Clone, Copy)]
 pub(super) struct Room {
-    pub(super) rows: usize,
-    /// For the row after these there is no room.
-    pub(super) is_last: bool,
+    pub(super) bytes: usize,
+    /// The average size of the partition's rows in the last read.
+    pub(super) row_bytes: Option<usize>,
 }
 
 /// What one statement returned.
 #[derive(Default)]
 pub(super) struct RowsRead {
     pub(super) rows: usize,
+    /// The row limit was reached, so more rows may follow.
+    pub(super) is_at_limit: bool,
     /// Of one time partition: there are later rows, but not the next.
     has_hole: bool,
     /// A record was left out, and so is everything after it.

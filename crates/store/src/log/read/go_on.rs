@@ -5,6 +5,8 @@
 
 use std::sync::Arc;
 
+use tokio::task::JoinHandle;
+
 use super::ahead::{KEPT, Place};
 use crate::{
     error::StoreError,
@@ -22,9 +24,8 @@ const BYTES: usize = 4 * 1024 * 1024;
 impl Log {
     /// What [`Log::read_range`] says, perhaps already read.
     pub(super) async fn read_on(&self, place: Place, limit: ReadLimit, end: Offset) -> Result<Range, StoreError> {
-        let expected = self.state.ahead.take(place);
-        let goes_on = expected.is_some();
-        let read = match expected.flatten() {
+        let (reading, goes_on) = self.state.ahead.take(place);
+        let read = match reading {
             // What went wrong ahead of its time is tried again.
             Some(reading) => reading.await.ok().and_then(Result::ok),
             None => None,
@@ -46,17 +47,31 @@ impl Log {
 
     fn read_ahead(&self, place: Place, limit: ReadLimit, end: Offset, goes_on: bool) {
         let limit = ReadLimit { max_bytes: limit.max_bytes.min(BYTES), ..limit };
-        let is_to_be_looked_after = self.state.ahead.expect(place, limit.max_bytes, || {
-            let log = self.clone();
-            goes_on.then(|| tokio::spawn(async move { log.read_range(place, limit, end).await }))
-        });
-        if is_to_be_looked_after {
-            let state = Arc::clone(&self.state);
-            tokio::spawn(async move {
-                while state.ahead.drop_old() {
-                    tokio::time::sleep(KEPT).await;
-                }
-            });
+        if self.state.ahead.expect(place, limit.max_bytes, || goes_on.then(|| self.spawn_read(place, limit, end))) {
+            self.spawn_expiry();
         }
+    }
+
+    /// Starts a read for the next [`Log::read_on`] at this place. A larger read is not started, because shortening it would
+    /// change the response.
+    pub(super) fn start_read(&self, place: Place, max_bytes: usize, end: Offset) {
+        let limit = ReadLimit { max_bytes, at_least_one: false };
+        if max_bytes <= BYTES && self.state.ahead.start(place, max_bytes, || Some(self.spawn_read(place, limit, end))) {
+            self.spawn_expiry();
+        }
+    }
+
+    fn spawn_read(&self, place: Place, limit: ReadLimit, end: Offset) -> JoinHandle<Result<Range, StoreError>> {
+        let log = self.clone();
+        tokio::spawn(async move { log.read_range(place, limit, end).await })
+    }
+
+    fn spawn_expiry(&self) {
+        let state = Arc::clone(&self.state);
+        tokio::spawn(async move {
+            while state.ahead.drop_old() {
+                tokio::time::sleep(KEPT).await;
+            }
+        });
     }
 }

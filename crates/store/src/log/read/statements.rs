@@ -18,13 +18,9 @@ statements! {
           AND {has_records} \
         ORDER BY m.enqueue_seq LIMIT $4";
 
-    /// The same and $6 bytes → how many of these rows have no more than so many bytes together, and how many there are.
-    room: "SELECT count(*) FILTER (WHERE bytes <= $6) AS fitting, count(*) AS there \
-        FROM (SELECT sum(octet_length(m.payload)) OVER (ORDER BY m.enqueue_seq ROWS UNBOUNDED PRECEDING) AS bytes \
-          FROM {message} m \
-          WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq >= $3 AND m.enqueue_seq < $5 \
-            AND {has_records} \
-          ORDER BY m.enqueue_seq LIMIT $4) sizes";
+    /// The same and $6 bytes → the first rows whose payloads fit in these bytes, but at least one. Each row also has the
+    /// number of rows that fit (`fitting`) and the number found within the row limit (`found`).
+    read_fitting_rows: include_str!("read_fitting_rows.sql");
 
     /// ($1 topic, $2 partition, $3 first seqs, $4 last seqs) → the rows that contain these runs, in order.
     read_runs: ROWS_OF_RUNS;
