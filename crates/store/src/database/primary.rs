@@ -176,6 +176,6 @@ async fn follow(config: StoreConfig, mut servers: Servers, finder: watch::Sender
             }
             _ => {}
         }
-        tokio::time::sleep(PAUSE).await;
+        servers.wait_for_change().await;
     }
 }

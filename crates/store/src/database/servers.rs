@@ -8,7 +8,7 @@ use std::{
 
 use sqlx::{PgConnection, Row};
 use tokio::{
-    sync::watch,
+    sync::{Notify, watch},
     task::JoinSet,
     time::{sleep, timeout},
 };
@@ -29,6 +29,10 @@ const ANSWER: Duration = Duration::from_secs(10);
 
 /// Between two questions.
 pub(super) const PAUSE: Duration = Duration::from_millis(500);
+
+/// Replaces [`PAUSE`] for the standbys while a promotion is likely, which is after they have replayed nothing for a while.
+const FAILOVER_PAUSE: Duration = Duration::from_millis(100);
+const STALLED_REPLAY: Duration = Duration::from_secs(5);
 
 const NAME: &str = "SET application_name = 'pgqueue-gateway primary check'";
 
@@ -57,6 +61,8 @@ pub(super) struct Servers {
     /// Of all primaries that were seen.
     latest_timeline: String,
     replay: Arc<ReplayProgress>,
+    /// Signals that a server has started to accept writes, or has changed its timeline.
+    promoted: Arc<Notify>,
 }
 
 impl Servers {
@@ -73,12 +79,24 @@ impl Servers {
         let password = if connection_string::has_password(url) { Arc::default() } else { Arc::clone(password) };
         let servers: Vec<Server> = targets.into_iter().map(|target| Server::new(target, &password, sockets)).collect();
         let replay = Arc::new(ReplayProgress::new(servers.len()));
-        Ok(Servers { servers, answers: Vec::new(), askers: JoinSet::new(), latest_timeline: String::new(), replay })
+        Ok(Servers {
+            servers,
+            answers: Vec::new(),
+            askers: JoinSet::new(),
+            latest_timeline: String::new(),
+            replay,
+            promoted: Arc::default(),
+        })
     }
 
     /// Updated from the first call of [`Servers::primary`] on.
     pub(super) fn replay_progress(&self) -> Arc<ReplayProgress> {
         Arc::clone(&self.replay)
+    }
+
+    /// Waits until [`Servers::primary`] should be called again.
+    pub(super) async fn wait_for_change(&self) {
+        let _ = timeout(PAUSE, self.promoted.notified()).await;
     }
 
     pub(super) fn are_several(&self) -> bool {
@@ -106,7 +124,8 @@ impl Servers {
         if self.answers.is_empty() {
             for (place, server) in self.servers.iter().enumerate() {
                 let (answer, answers) = watch::channel(None);
-                self.askers.spawn(ask_again_and_again(server.clone(), place, answer, Arc::clone(&self.replay)));
+                let (replay, promoted) = (Arc::clone(&self.replay), Arc::clone(&self.promoted));
+                self.askers.spawn(ask_again_and_again(server.clone(), place, answer, replay, promoted));
                 self.answers.push(answers);
             }
         }
@@ -143,6 +162,7 @@ async fn ask_again_and_again(
     place: usize,
     answers: watch::Sender<Option<Answer>>,
     replay: Arc<ReplayProgress>,
+    promoted: Arc<Notify>,
 ) {
     let mut connection = None;
     loop {
@@ -151,9 +171,13 @@ async fn ask_again_and_again(
             Ok(Err(error)) => (Err(error.to_string()), None),
             Err(_) => (Err(format!("no response within {ANSWER:?}")), None),
         };
+        let is_standby = replay_lsn.is_some();
         replay.record(place, replay_lsn, Instant::now());
-        answers.send_replace(Some(answer));
-        sleep(PAUSE).await;
+        if answers.send_replace(Some(answer.clone())).as_ref() != Some(&answer) && answer.is_ok() {
+            promoted.notify_one();
+        }
+        let expects_promotion = is_standby && replay.is_stalled(STALLED_REPLAY, Instant::now());
+        sleep(if expects_promotion { FAILOVER_PAUSE } else { PAUSE }).await;
     }
 }
 

@@ -133,7 +133,12 @@ impl Log {
                         let tick_ms = self.db.config().poll_interval.as_millis() as u64;
                         tracing::warn!(%error, tick_ms, "LISTEN failed; polling for records written by other gateways");
                     }
-                    sleep(pauses.next_delay()).await;
+                    // A failover raises the leader epoch, and ends the reason to back off.
+                    let epoch = |leadership: &Option<Arc<Leadership>>| leadership.as_ref().map(|known| known.epoch);
+                    let failed_in = epoch(&leadership.borrow());
+                    if timeout(pauses.next_delay(), leadership.wait_for(|now| epoch(now) != failed_in)).await.is_ok() {
+                        pauses = Backoff::new(FIRST_PAUSE, LONGEST_PAUSE);
+                    }
                 }
             }
         }
