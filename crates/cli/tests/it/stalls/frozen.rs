@@ -16,6 +16,9 @@ use crate::{
 /// More than the socket buffers between a gateway and PostgreSQL hold.
 const MEGABYTES: i64 = 40;
 
+/// Sessions held by [`Sql::close_gate`]. The gateways also wait for advisory locks of their own.
+const AT_GATE: &str = "pid IN (SELECT pid FROM pg_locks WHERE (classid, objid) = (1, 1) AND NOT granted)";
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_frozen_gateway_loses_its_locks_and_is_fenced() {
     let database = TestDatabase::empty().await;
@@ -79,7 +82,7 @@ async fn freeze_and_resume(database: &TestDatabase, url: &str, is_alone: bool) {
     let mut interrupted = Vec::new();
     for (topic, batch) in batches.clone() {
         interrupted.push(spawn(produce(frozen, topic, batch)));
-        sql.wait_for_sessions(interrupted.len() as i64, "wait_event = 'advisory'").await;
+        sql.wait_for_sessions(interrupted.len() as i64, AT_GATE).await;
     }
     // PostgreSQL may have received this batch with its commit, so it can be acknowledged.
     let sent = interrupted.pop().unwrap();
@@ -87,13 +90,16 @@ async fn freeze_and_resume(database: &TestDatabase, url: &str, is_alone: bool) {
     interrupted.push(spawn(produce(frozen, "sent", plain(1, 1))));
     interrupted.push(spawn(commit_transaction(frozen, "ending", producer)));
     interrupted.push(spawn(commit_transaction(frozen, "idle", idle_producer)));
-    sql.wait_for_sessions(4, "wait_event = 'advisory'").await;
+    sql.wait_for_sessions(4, AT_GATE).await;
     gateway.send_signal("-STOP");
     wait("the gateway stops", async || gateway.is_stopped()).await;
     sql.open_gate().await;
-    sql.wait_for_sessions(1, "state = 'idle in transaction' AND query LIKE '%kafka_transaction_offset%'").await;
-    sql.wait_for_sessions(1, "state = 'active' AND wait_event = 'ClientRead' AND query LIKE 'COPY%'").await;
-    sql.wait_for_sessions(1, "wait_event = 'ClientWrite'").await;
+    // A running peer may terminate these sessions before the test sees them.
+    if is_alone {
+        sql.wait_for_sessions(1, "state = 'idle in transaction' AND query LIKE '%kafka_transaction_offset%'").await;
+        sql.wait_for_sessions(1, "state = 'active' AND wait_event = 'ClientRead' AND query LIKE 'COPY%'").await;
+        sql.wait_for_sessions(1, "wait_event = 'ClientWrite'").await;
+    }
 
     let second = match peer {
         Some(peer) => peer,
