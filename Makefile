@@ -112,11 +112,12 @@ soak-cluster: setup-compat $(GATEWAY) ## 50 failovers of a Patroni cluster under
 soak-load: ## everything on for two hours under retention; writes docs/bench
 	@scripts/setup.sh bench
 	cargo build --release -p pgqueue-gateway
-	bench/soak.py --out docs/bench
+	bench/soak.py --out docs/bench $(SOAK)
 
 bench: ## each load against the gateway, Postgres alone and Apache Kafka; writes docs/bench
 	@scripts/setup.sh bench
 	cargo build --release -p pgqueue-gateway
+	cd bench && python3 -m unittest test_proxy test_rebalance
 	bench/run.py $(BENCH)
 
 bench-smoke: setup-test $(GATEWAY) ## a few ratios of it within a minute and a half, and two minutes of soak-load, in a debug build

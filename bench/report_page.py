@@ -75,7 +75,7 @@ def provenance(load: str, run: Run, label: str) -> str:
     text = f"Measured on machine {label}, with {hardware(run)}, on {run['at'].split()[0]}"
     text += f" ({run['build']} build of revision {run['revision']})."
     if load == "soak":
-        return f"{text} Command: `make soak-load`."
+        return f"{text} Command: `make soak-load SOAK='--minutes {run['seconds'] / 60:g}'`."
     rounds = max(map(len, run["lanes"].values()))
     quick = " --quick" if run["sizes"] == "quick" else ""
     if "resident_mb" in run:

@@ -268,10 +268,10 @@ def soak(run: Run, _: Sizes) -> list[str]:
     window, retention = run["settled_seconds"] / 60, run["retention_seconds"] / 60
     return [
         f"""For {run['seconds'] / 60:g} minutes, two idempotent producers send a total of {run['rate']:,} records of 200 bytes per second
-        to a topic with six partitions and a retention of {retention:g} minutes. One consumer group keeps up and another lags. A second,
-        small topic with aggressive retention is read by a Kafka group and a pgQueue worker. Time partitions are one hour long. Two
-        gateways serve the clients, and one of them is restarted every {2 * retention:g} minutes. The latency includes the producers'
-        `linger.ms=100`.""",
+        to a topic with six partitions and a retention of {run['retention_seconds']:g} seconds. One consumer group keeps up and another
+        lags. A second, small topic with aggressive retention is read by a Kafka group and a pgQueue worker. Time partitions are one hour
+        long. Two gateways serve the clients, and one of them is restarted every {2 * retention:g} minutes. The latency includes the
+        producers' `linger.ms=100`.""",
         table(["Records", "Count"], [[title, f"{count:,}"] for title, count in delivery.items()]),
         table(["Measurement", f"Median, minutes {window:g} to {2 * window:g}", f"Median, last {window:g} minutes", "Maximum"], rows),
         "The last row shows how busy the machine was with other work, which delays autovacuum and increases table size and latency.",
