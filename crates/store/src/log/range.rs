@@ -90,18 +90,18 @@ impl RangeBuilder {
     }
 
     fn push_segment(&mut self, segment: &Segment<'_>) -> bool {
-        if segment.is_aborted && self.isolation == Isolation::ReadCommitted {
-            self.close();
-            let (first, last) = (segment.first_seq.offset().get(), segment.last_seq.offset().get());
-            self.finished.extend_from_slice(&passed_over(first, last, self.leader_epoch, segment.batch.header()));
-            return true;
-        }
-        let size = self.size() + segment.batch.bytes().len();
+        let (first, last) = (segment.first_seq.offset().get(), segment.last_seq.offset().get());
+        let placeholder = (segment.is_aborted && self.isolation == Isolation::ReadCommitted)
+            .then(|| passed_over(first, last, self.leader_epoch, segment.batch.header()));
+        let size = self.size() + placeholder.as_ref().map_or(segment.batch.bytes().len(), |bytes| bytes.len());
         if size > self.limit.max_bytes && !(self.limit.at_least_one && self.rows == 0) {
             return false;
         }
         self.close();
-        segment.batch.put_at(segment.first_seq.offset().get(), self.leader_epoch, &mut self.finished);
+        match placeholder {
+            Some(bytes) => self.finished.extend_from_slice(&bytes),
+            None => segment.batch.put_at(first, self.leader_epoch, &mut self.finished),
+        }
         true
     }
 

@@ -237,6 +237,25 @@ async fn what_was_aborted_is_passed_over() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn placeholders_of_aborted_batches_respect_the_byte_limit() {
+    let database = TestDatabase::new().await;
+    let log = Log::create(&database, 1).await;
+    log.append(0, plain(&[&"x".repeat(900)])).await.unwrap();
+    let mut sender = Sender::begin_in(&log, &[0]).await;
+    for _ in 0..30 {
+        sender.send(&log, 0, &["a"]).await.unwrap();
+    }
+    sender.end(&log, false).await;
+    let (key, limit) = (log.key(0), store::ReadLimit { max_bytes: 1_100, at_least_one: true });
+    let end = log.store.log.ends(&[key]).await.unwrap()[&key];
+    for offset in [0, 1, 0] {
+        let (offset, reader) = (store::Offset::new(offset), Isolation::ReadCommitted.into());
+        let fetched = log.store.log.fetch(key, offset, limit, end, false, reader).await.unwrap();
+        assert!((900..=1_100).contains(&fetched.records.len()) && fetched.is_cut, "{}", fetched.records.len());
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn whole_batches_stay_as_they_are() {
     let database = TestDatabase::new().await;
     let log = Log::create(&database, 1).await;
