@@ -37,6 +37,12 @@ impl ReplayProgress {
         stalled.count() * 2 > positions.len()
     }
 
+    /// Whether this host was a standby at its last response, and has replayed nothing for `period`.
+    pub(super) fn is_host_stalled(&self, host: usize, period: Duration) -> bool {
+        let positions = self.positions();
+        positions[host].as_ref().is_some_and(|position| position.last_seen - position.first_seen >= period)
+    }
+
     fn positions(&self) -> MutexGuard<'_, Vec<Option<Position>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -54,6 +60,17 @@ mod tests {
             progress.record(host, second.map(str::to_owned), start + Duration::from_secs(polled));
         }
         progress.is_stalled(Duration::from_secs(3), start + Duration::from_secs(4))
+    }
+
+    #[test]
+    fn the_only_standby_can_be_stalled() {
+        let (progress, start, period) = (ReplayProgress::new(2), Instant::now(), Duration::from_secs(3));
+        for (seconds, lsn, expected) in
+            [(0, Some("0/1"), false), (3, Some("0/1"), true), (4, Some("0/2"), false), (9, None, false)]
+        {
+            progress.record(1, lsn.map(str::to_owned), start + Duration::from_secs(seconds));
+            assert_eq!(progress.is_host_stalled(1, period), expected, "second {seconds}");
+        }
     }
 
     #[test]

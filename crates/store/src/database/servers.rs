@@ -30,7 +30,7 @@ const ANSWER: Duration = Duration::from_secs(10);
 /// Between two questions.
 pub(super) const PAUSE: Duration = Duration::from_millis(500);
 
-/// Replaces [`PAUSE`] for the standbys while a promotion is likely, which is after they have replayed nothing for a while.
+/// Replaces [`PAUSE`] for a standby that may soon be promoted, because it has replayed nothing for a while.
 const FAILOVER_PAUSE: Duration = Duration::from_millis(100);
 const STALLED_REPLAY: Duration = Duration::from_secs(5);
 
@@ -171,12 +171,11 @@ async fn ask_again_and_again(
             Ok(Err(error)) => (Err(error.to_string()), None),
             Err(_) => (Err(format!("no response within {ANSWER:?}")), None),
         };
-        let is_standby = replay_lsn.is_some();
         replay.record(place, replay_lsn, Instant::now());
         if answers.send_replace(Some(answer.clone())).as_ref() != Some(&answer) && answer.is_ok() {
             promoted.notify_one();
         }
-        let expects_promotion = is_standby && replay.is_stalled(STALLED_REPLAY, Instant::now());
+        let expects_promotion = replay.is_host_stalled(place, STALLED_REPLAY);
         sleep(if expects_promotion { FAILOVER_PAUSE } else { PAUSE }).await;
     }
 }
