@@ -79,6 +79,7 @@ class Node:
         with open(self.log, "rb") as log:
             # Patroni logs every second, so the whole file would be too much to search repeatedly.
             log.seek(max(0, self.log.stat().st_size - 200_000))
+            log.readline()  # It may start in the middle of a timestamp.
             text = log.read().decode(errors="replace")
         stamps = re.findall(rf"^(\S+ \S+) UTC \[\d+\] LOG:  {pattern}", text, re.MULTILINE)
         times = (datetime.fromisoformat(stamp).replace(tzinfo=timezone.utc).timestamp() for stamp in stamps)
