@@ -18,8 +18,10 @@ def violations(history, stored, copier_offsets):
 
 
 def check_acknowledged(history, inputs):
-    """Every acknowledged record is stored once, at its acknowledged offset."""
-    for record in sorted({event.record for event in history.acknowledged} - set(inputs)):
+    """Every acknowledged record is stored once, at its acknowledged offset if the client reported one."""
+    # librdkafka reports no offset for a batch whose response was lost and whose successor was acknowledged.
+    stored = {*inputs, *(record._replace(offset=None) for record in inputs)}
+    for record in sorted({event.record for event in history.acknowledged} - stored, key=str):
         yield f"lost: {record}"
     for (partition, value), count in Counter((record.partition, record.value) for record in inputs).items():
         if count > 1:

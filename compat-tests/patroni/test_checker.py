@@ -32,6 +32,12 @@ class Checker(unittest.TestCase):
         self.history.acknowledged[2] = Event(0, Record(INPUT, 0, 7, "a 2"))
         self.assertEqual(self.found(), {"lost"})
 
+    def test_record_acknowledged_without_an_offset(self):
+        self.history.acknowledged[1] = Event(0, Record(INPUT, 0, None, "a 1"))
+        self.assertEqual(self.found(), set())
+        del self.inputs[1]
+        self.assertIn("lost", self.found())
+
     def test_duplicate(self):
         self.inputs.append(Record(INPUT, 0, 3, "a 2"))
         self.assertIn("duplicated", self.found())
