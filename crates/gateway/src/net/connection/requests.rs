@@ -216,7 +216,9 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
             disconnected: self.connection.stop.clone(),
             answer_memory: answer.clone(),
         };
-        match Usage::of(&mut usage, api::dispatch(ctx, version, request).instrument(span.clone())).await {
+        // Boxed, because every idle connection would otherwise hold room for the state of a Produce request.
+        let dispatched = Box::pin(api::dispatch(ctx, version, request).instrument(span.clone()));
+        match Usage::of(&mut usage, dispatched).await {
             Some(reply) => Ok(pending(version, span::within(&span, reply), usage, answer, span)),
             None => Err(refuse(&"unsupported request")),
         }

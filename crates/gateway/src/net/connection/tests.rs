@@ -72,6 +72,16 @@ async fn receive(client: &mut (impl AsyncRead + Unpin), api: ApiKey, version: i1
     wire::decode_response(api as i16, version, frame.into()).unwrap()
 }
 
+/// Every open connection holds this future, and a consumer has at least two connections.
+#[tokio::test]
+async fn the_future_of_a_connection_is_small() {
+    let listener = Listener::example();
+    let shared = shared(&listener);
+    let session = Session::new("192.0.2.1:1024".parse().unwrap(), listener, None);
+    let bytes = size_of_val(&serve(tokio::io::empty(), tokio::io::sink(), session, shared));
+    assert!(bytes <= 16 * 1024, "{bytes} bytes");
+}
+
 #[tokio::test]
 async fn any_stream_will_do() {
     let (mut client, served) = connect(64);
