@@ -149,7 +149,7 @@ class Sizes:
     network_operations: int = 20
     network_idle_seconds: int = 3
     history_records: int = 200_000
-    append_rounds: int = 12
+    append_rounds: int = 24
     append_seconds: float = 0.5
     #: Of 100 bytes by storage format, and of 1,000 bytes.
     bulk_rows_records: int = 400_000

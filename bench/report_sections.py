@@ -113,8 +113,9 @@ def end_to_end(run: Run, sizes: Sizes) -> list[str]:
 
 def many_rows(run: Run, sizes: Sizes) -> list[str]:
     return [
-        f"""The message table is either empty or filled across 14 time partitions. A client produces {sizes.table_records:,} records to a
-        new topic and consumes them. Fetch times are medians of {sizes.seeks} requests for up to 64 KiB each.""",
+        f"""The message table is either empty or filled across 14 time partitions, and retention is off. A client produces
+        {sizes.table_records:,} records to a new topic and consumes them. Fetch times are medians of {sizes.seeks} requests for up to
+        64 KiB each.""",
         lane_table(run, {**THROUGHPUT, "Fetch near the log end (ms)": "tail_fetch_ms", "Fetch at a random offset (ms)": "random_fetch_ms"},
                    {"empty": "0", "full": f"{median(run, 'full', 'rows'):,.0f}"}, "Existing rows"),
         "![Throughput measured while the table was being filled](table-size.png)",

@@ -23,6 +23,8 @@ CHUNK = 500_000
 STAGES = (0, 0.02, 0.1, 0.4, 1)
 #: Some hundred records of 100 bytes.
 FETCH_BYTES = 65_536
+#: Maintenance would drop the old time partitions before they are filled.
+OPTIONS = ("--maintenance", "off")
 
 
 class ManyRows(Load):
@@ -37,23 +39,23 @@ class ManyRows(Load):
     @contextlib.contextmanager
     def prepared(self, bench):
         with new_database(bench, "many_rows") as database:
-            with Gateway(bench, database) as gateway:
+            with Gateway(bench, database, *OPTIONS) as gateway:
                 topic = gateway.topic(PARTITIONS)
             make_time_partitions(bench.postgres, database)
             table = Table(bench, database, topic)
             stages = []
             for stage in STAGES:
                 table.fill(int(bench.sizes.table_rows * stage))
-                with Gateway(bench, database) as gateway:
+                with Gateway(bench, database, *OPTIONS) as gateway:
                     stages.append({"rows": table.rows, **throughput(bench, gateway)})
             bench.extra(self.name, "by_rows", stages)
             yield table
 
     def measure(self, bench, lane, table):
         if lane == "empty":
-            with gateway_on_new_database(bench, "few_rows") as gateway:
+            with gateway_on_new_database(bench, "few_rows", *OPTIONS) as gateway:
                 return throughput(bench, gateway)
-        with Gateway(bench, table.database) as gateway:
+        with Gateway(bench, table.database, *OPTIONS) as gateway:
             bench.postgres.settle()
             measured = throughput(bench, gateway)
             return {**measured, **seeks(gateway, table, bench.sizes.seeks), "rows": table.rows}
