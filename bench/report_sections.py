@@ -266,12 +266,12 @@ def soak(run: Run, _: Sizes) -> list[str]:
         values = early(run, name), late(run, name), max(sample or 0 for sample in run["course"][name])
         # The CPU time of unrelated processes is a difference of samples, which can be negative.
         rows.append([title, *(number(max(0, value)) for value in values)])
-    window, retention = run["settled_seconds"] / 60, run["retention_seconds"] / 60
+    window, retention = run["settled_seconds"] / 60, run["retention_seconds"]
     return [
         f"""For {run['seconds'] / 60:g} minutes, two idempotent producers send a total of {run['rate']:,} records of 200 bytes per second
-        to a topic with six partitions and a retention of {run['retention_seconds']:g} seconds. One consumer group keeps up and another
+        to a topic with six partitions and a retention of {retention:g} seconds. One consumer group keeps up and another
         lags. A second, small topic with aggressive retention is read by a Kafka group and a pgQueue worker. Time partitions are one hour
-        long. Two gateways serve the clients, and one of them is restarted every {2 * retention:g} minutes. The latency includes the
+        long. Two gateways serve the clients, and one of them is restarted every {2 * retention:g} seconds. The latency includes the
         producers' `linger.ms=100`.""",
         table(["Records", "Count"], [[title, f"{count:,}"] for title, count in delivery.items()]),
         table(["Measurement", f"Median, minutes {window:g} to {2 * window:g}", f"Median, last {window:g} minutes", "Maximum"], rows),
