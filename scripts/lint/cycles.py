@@ -14,10 +14,10 @@ import modules
 import rust
 
 #: Shared types that any directory may use, although they are defined inside a higher layer.
-SHARED = {
-    "gateway": ("api/entry", "net/batch_memory", "net/budget", "net/log_limit", "net/shutdown"),
-    "store": ("config",),
-}
+SHARED = {"store": ("config",)}
+
+#: Crates in which every top-level module must be a directory, so that the check covers all of them.
+WITHOUT_LOOSE_FILES = ("gateway",)
 
 
 def cycle(arrows):
@@ -68,7 +68,14 @@ def between_directories(arrows, files, shared):
     return found
 
 
+def loose_files(files: dict[str, str]) -> list[str]:
+    directories = {PurePath(file).parts[0] for file in files}
+    return [file for file in files if "/" not in file and file != "lib.rs" and file.removesuffix(".rs") not in directories]
+
+
 def findings(crate, files):
+    if crate in WITHOUT_LOOSE_FILES:
+        yield from (f"crates/{crate}: move {file} into the directory of its subject" for file in loose_files(files))
     arrows = between_directories(modules.Crate(files).arrows(), files, SHARED.get(crate, ()))
     for way in cycles(arrows):
         uses = [use for user, used in zip(way, way[1:] + way[:1]) for use in sorted(arrows[user][used])]

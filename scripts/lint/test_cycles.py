@@ -31,6 +31,11 @@ class Directories(unittest.TestCase):
             self.assertIn(f"{parent}b/y.rs uses A of {parent}a.rs", found)
             self.assertEqual(list(findings("x", {**sources, f"{parent}b/y.rs": ""})), [])
 
+    def test_the_gateway_has_no_loose_files(self):
+        sources = {"lib.rs": "mod a;\nmod b;", "a.rs": "mod x;", "a/x.rs": "", "b.rs": ""}
+        self.assertEqual(list(findings("gateway", sources)), ["crates/gateway: move b.rs into the directory of its subject"])
+        self.assertEqual(list(findings("store", sources)), [])
+
 
 class FileDependencies(unittest.TestCase):
     def assert_cycle(self, sources, *parts):

@@ -17,8 +17,9 @@
 //! future must not undo what was accepted.
 
 mod acl_binding;
+mod broker;
+mod context;
 mod delegation_token;
-mod entry;
 mod group_fields;
 mod leader_epoch;
 mod share_request;
@@ -36,9 +37,13 @@ use tracing::{debug, field, warn};
 use wire::ErrorCode;
 use wire::messages::{RequestKind, ResponseKind};
 
-pub use self::entry::{Api, Kind};
-pub(crate) use self::{entry::Reply, subject::Subject};
-use crate::{context::RequestContext, error::ApiError};
+pub(crate) use self::{
+    context::{ApiSessions, RequestContext},
+    subject::Subject,
+};
+use crate::error::ApiError;
+pub(crate) use crate::net::request::Reply;
+pub use crate::net::request::{Api, Kind};
 
 /// The API with this key, if it is served.
 pub(crate) fn find(key: i16) -> Option<&'static Api> {

@@ -2,7 +2,7 @@
 //!
 //! A client names a mechanism (SaslHandshake) and then sends tokens (SaslAuthenticate, or bare ones after version 0 of the
 //! handshake) until it is somebody or refused. It may do so again on the same connection (KIP-368), as the same user.
-//! Until then its connection takes nothing else (`net::connection::requests`).
+//! Until then its connection takes nothing else (`server::connection::requests`).
 //!
 //! Users are those with a password in the database, with a token of somebody whom the gateway believes, or with one that
 //! another user has asked for. Who has no password is asked for one all the same, and told what everybody is told whose
@@ -17,6 +17,7 @@ mod oauth_bearer;
 mod plain;
 mod scram;
 mod scram_mechanism;
+mod session;
 
 pub use self::scram_mechanism::{DEFAULT_ITERATIONS, ITERATIONS, ScramMechanism};
 pub(crate) use self::{
@@ -24,4 +25,5 @@ pub(crate) use self::{
     http::{CHALLENGES as HTTP_CHALLENGES, HttpLogin, HttpLoginError},
     identity::LoginError,
     login::Login,
+    session::{Listener, Principal, Session},
 };

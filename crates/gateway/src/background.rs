@@ -1,8 +1,10 @@
 //! Tasks that run beside the requests, from the start until the gateway leaves the others or drains.
 
+pub mod declared_topics;
 mod for_all;
 mod ready;
 mod startup_settings;
+pub(crate) mod write_limits;
 
 use std::{fmt::Display, sync::Arc, time::Duration};
 
@@ -13,8 +15,8 @@ use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use crate::{
-    context::Shared,
-    periodic::{Next, Periodic, always, never},
+    operations::Shared,
+    runtime::periodic::{Next, Periodic, always, never},
 };
 pub(crate) use ready::prepare;
 
@@ -78,7 +80,7 @@ const OWN: [Periodic<Shared>; 13] = [
         wake: never,
         run: |shared| {
             Box::pin(async move {
-                shared.quotas.refresh(&shared.store.catalog).await?;
+                shared.limits.quotas.refresh(&shared.store.catalog).await?;
                 shared.metrics.clients.refresh(&shared.store.catalog).await.map(|()| Next::InTime)
             })
         },
@@ -189,7 +191,7 @@ async fn look_at_acls(shared: Arc<Shared>) -> Result<Next, StoreError> {
 }
 
 async fn look_at_certificates(shared: Arc<Shared>) -> Result<Next, StoreError> {
-    Ok(if shared.tls.reload() { Next::InTime } else { Next::Never })
+    Ok(if shared.endpoints.tls.reload() { Next::InTime } else { Next::Never })
 }
 
 async fn expire_offsets(shared: Arc<Shared>) -> Result<Next, StoreError> {

@@ -3,8 +3,6 @@
 //!
 //! Each is defined once, with what it does here. What is set is in the store, and holds on every gateway a second later.
 
-mod advertised;
-mod alter;
 mod broker;
 mod broker_share;
 mod change;
@@ -12,13 +10,12 @@ mod client_metrics;
 mod client_pattern;
 mod definition;
 mod describe;
-mod group;
+pub(crate) mod group;
 mod kind;
 mod table;
 pub(crate) mod topic;
 mod topic_default;
 
-pub(crate) use alter::{Alteration, alter, authorize, broker_resource};
 pub(crate) use change::{Change, Changes, Operation};
 pub(crate) use client_pattern::{ClientPattern, PROPERTIES as CLIENT_PROPERTIES};
 pub(crate) use definition::list;

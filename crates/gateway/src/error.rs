@@ -4,9 +4,13 @@
 //! What may pass later becomes the code on which clients of the request's API try again by themselves:
 //! `unavailable` of the list in `api.rs`.
 
+mod refusal;
+
 use groups::GroupError;
 use store::{AppendError, StoreError};
 use wire::{ErrorCode, batch::BatchError};
+
+pub(crate) use self::refusal::Refusal;
 
 /// Why a handler has no answer of its own for a request.
 #[derive(Debug, thiserror::Error)]

@@ -17,7 +17,7 @@ use axum::{
 
 use self::access::Access;
 pub(crate) use self::connections::run;
-use crate::context::Shared;
+use crate::operations::Shared;
 
 /// Whoever looks after the process may ask for its health; for the rest see [`Access`].
 fn router(shared: Arc<Shared>, access: Access) -> Router {

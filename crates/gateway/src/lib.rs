@@ -7,73 +7,50 @@
 
 pub mod api;
 pub mod config;
-pub mod declared_topics;
 
 mod acl;
 mod authentication;
 mod background;
-mod broker;
 mod config_resource;
-mod context;
 mod coordinator;
 mod error;
 mod fetch_session;
-mod freeze;
 mod http;
-mod https;
-mod leader;
 mod membership;
 mod metrics;
 mod net;
-mod periodic;
+mod operations;
+mod parsing;
 mod quotas;
-mod re2;
-mod readiness;
-mod refusal;
-mod resolve;
+mod runtime;
 mod schema_registry;
-mod session;
+mod server;
 mod share_session;
-mod topic_creation;
-mod untrusted_json;
-mod write_limits;
 
 pub use authentication::{DEFAULT_ITERATIONS, ITERATIONS, ScramMechanism};
+pub use background::declared_topics;
 pub use config_resource::{TopicDefault, markdown_table as config_table};
-pub use https::{https_client, local_client};
 pub use metrics::markdown_table as metric_table;
+pub use net::https::{https_client, local_client};
 pub use net::tls::TlsError;
 
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
-use registry::Registry;
 use store::{Store, StoreError};
 use tokio::{net::TcpListener, task::JoinSet, time::timeout};
 use tracing::{info, warn};
-use wire::FrameLimits;
 
 use crate::{
-    acl::Authorizer,
-    authentication::Authenticator,
+    api::ApiSessions,
+    authentication::Listener,
     config::{Config, Contradiction, ListenAddress, ListenerConfig, ServerConfig},
-    context::Shared,
-    coordinator::Coordinator,
     declared_topics::InvalidDeclaration,
-    fetch_session::FetchSessionCache,
-    membership::Membership,
-    metrics::Metrics,
     net::{
-        admission::Admission,
-        budget::Budgets,
-        listener,
         open_files::{self, TooFewOpenFiles},
-        shutdown::Shutdown,
         tls::TlsByListener,
     },
-    readiness::Readiness,
-    resolve::Resolver,
-    session::Listener,
-    share_session::ShareSessions,
+    operations::Shared,
+    server::listener,
 };
 
 /// Clients have gone to other gateways when none has asked for a partition for so long: by default a Fetch waits for half
@@ -147,7 +124,7 @@ impl Gateway {
         let (http, http_addr) = bind("--http-listen", &ListenAddress::Ip(server.http_listen))?;
         let registry_socket = bind_registry(&server, &kafka_addrs)?;
         let registry_security = server.registry_security(&server.listeners()?);
-        let shared = Arc::new(compose(server, store, listeners, tls));
+        let shared = Arc::new(Shared::new(server, store, listeners, tls, api::APIS));
         shared.shutdown.spawn(http::run(http, shared.clone()));
         let prepared = match Box::pin(first_look(&shared)).await {
             Ok(prepared) => prepared,
@@ -163,15 +140,16 @@ impl Gateway {
         if prepared {
             background::known_to_others(&shared).await;
         }
-        write_limits::install(&shared);
+        background::write_limits::install(&shared);
         let writers = shared.store.log.spawn_writers();
-        for ((socket, address), listener) in sockets.into_iter().zip(&kafka_addrs).zip(&shared.listeners) {
+        let sessions = ApiSessions::new(&shared);
+        for ((socket, address), listener) in sockets.into_iter().zip(&kafka_addrs).zip(&shared.endpoints.listeners) {
             if !address.ip().is_loopback() && !shared.config.requires_authentication(&listener.name, listener.protocol)
             {
                 warn!(%listener, %address, "listener does not require authentication: any client that can connect \
                     can read, write and delete all data unless ACLs prevent it; see docs/security.md");
             }
-            shared.shutdown.spawn(listener::run(socket, listener.clone(), shared.clone()));
+            shared.shutdown.spawn(listener::run(socket, listener.clone(), shared.clone(), sessions.clone()));
         }
         let registry = registry_socket.map(|(socket, address)| {
             let protocol = registry_security.protocol;
@@ -215,7 +193,7 @@ impl Handle {
 
     /// Waits until a client changes `advertised.listeners`.
     pub async fn advertised_listeners_changed(&self) {
-        self.shared.advertised_changed.notified().await;
+        self.shared.endpoints.advertised_changed.notified().await;
     }
 
     pub fn store(&self) -> &Store {
@@ -273,46 +251,6 @@ pub fn check_certificates(config: &ServerConfig) -> Result<(), StartError> {
 
 fn secured(config: &ServerConfig) -> Result<TlsByListener, StartError> {
     Ok(TlsByListener::new(config, &config.listeners()?)?)
-}
-
-/// What all requests share.
-fn compose(config: ServerConfig, store: Store, listeners: Vec<Arc<Listener>>, tls: TlsByListener) -> Shared {
-    let shutdown = Shutdown::default();
-    let membership = Membership::new(&config, store.cluster.clone(), &listeners);
-    let authorizer = Arc::new(Authorizer::new(&config.authorizer));
-    let coordinator =
-        Coordinator::new(&config, store.clone(), membership.clone(), authorizer.clone(), shutdown.clone());
-    Shared {
-        apis: api::APIS,
-        metrics: Metrics::new(api::APIS, &config, store.clone(), coordinator.clone(), shutdown.clone()),
-        coordinator,
-        membership,
-        frame_limits: FrameLimits {
-            produce: config.limits.max_request_bytes as usize,
-            other: config.limits.max_other_request_bytes as usize,
-        },
-        budgets: Budgets::new(&config.limits),
-        admission: Admission::new(&config.limits),
-        listeners,
-        advertised_changed: Default::default(),
-        tls,
-        authenticator: Authenticator::new(&config, store.security.clone()),
-        authorizer,
-        resolver: Resolver::new(store.clone()),
-        fetch_sessions: FetchSessionCache::new(config.limits.max_incremental_fetch_session_cache_slots),
-        share_sessions: ShareSessions::new(
-            store.clone(),
-            config.node_id,
-            config.share_groups.group_share_max_share_sessions as usize,
-        ),
-        registry: Registry::new(store.registry.clone()),
-        config,
-        store,
-        shutdown,
-        readiness: Readiness::default(),
-        log_limit: Default::default(),
-        quotas: Default::default(),
-    }
 }
 
 fn bind(option: &'static str, address: &ListenAddress) -> Result<(TcpListener, SocketAddr), StartError> {

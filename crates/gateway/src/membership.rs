@@ -14,6 +14,7 @@
 
 mod cut_off;
 mod handle;
+pub(crate) mod leader;
 mod registration;
 mod rejection;
 mod renew;

@@ -47,7 +47,7 @@ pub(crate) use self::{
     readings::Readings,
     requests::Requests,
 };
-use crate::{api::Api, config::ServerConfig, coordinator::Coordinator, net::shutdown::Shutdown};
+use crate::{config::ServerConfig, coordinator::Coordinator, net::request::Api, runtime::shutdown::Shutdown};
 
 /// How the text is declared to who reads it.
 pub(crate) const CONTENT_TYPE: &str = prometheus_text::CONTENT_TYPE;

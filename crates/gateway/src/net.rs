@@ -1,13 +1,11 @@
-//! Sockets: accepting them, reading requests, writing answers in order.
+//! Sockets, TLS, HTTP connections and the memory limits of requests, for all ports.
 
 pub(crate) mod admission;
 pub(crate) mod batch_memory;
 pub(crate) mod budget;
-pub(crate) mod connection;
 pub(crate) mod http1;
+pub(crate) mod https;
 pub(crate) mod keep_alive;
-pub(crate) mod listener;
-pub(crate) mod log_limit;
 pub(crate) mod open_files;
-pub(crate) mod shutdown;
+pub(crate) mod request;
 pub(crate) mod tls;

@@ -11,9 +11,9 @@ use super::{
     rules::{Asker, Rules},
 };
 use crate::{
+    authentication::Session,
     config::{self, AuthorizerConfig},
-    net::log_limit::LogLimit,
-    session::Session,
+    runtime::log_limit::LogLimit,
 };
 
 /// Judges by the ACLs of the database, of which it has a copy.

@@ -7,7 +7,7 @@ use super::{
         Resource,
     },
 };
-use crate::session::Session;
+use crate::authentication::Session;
 
 /// Somebody who asks, and by which rules that is judged.
 #[derive(Debug, Clone, Copy)]

@@ -43,6 +43,12 @@ pub(crate) const OPERATIONS: &[&str] = &[
     "TWO_PHASE_COMMIT",
 ];
 
+// By number (Kafka: `ResourceType`, `PatternType`, `AclPermissionType`). What begins with 0 is unknown, 1 any.
+pub(crate) const RESOURCE_TYPES: &[&str] =
+    &["", "", "TOPIC", "GROUP", "CLUSTER", "TRANSACTIONAL_ID", "DELEGATION_TOKEN", "USER"];
+pub(crate) const PATTERN_TYPES: &[&str] = &["", "", "", "LITERAL", "PREFIXED"];
+pub(crate) const PERMISSIONS: &[&str] = &["", "", "DENY", "ALLOW"];
+
 impl Operation {
     const EACH: [Self; 13] = [
         Read,

@@ -4,17 +4,13 @@ use kafka_protocol::protocol::StrBytes;
 use store::Acl;
 
 use crate::{
-    acl::{CLUSTER_NAME, OPERATIONS},
-    refusal::Refusal,
+    acl::{OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES},
+    error::Refusal,
+    operations::acls::validate,
 };
 
 const ANY: i8 = 1;
 const MATCH: i8 = 2;
-
-// By number (Kafka: `ResourceType`, `PatternType`, `AclPermissionType`). What begins with 0 is unknown, 1 any.
-const RESOURCE_TYPES: &[&str] = &["", "", "TOPIC", "GROUP", "CLUSTER", "TRANSACTIONAL_ID", "DELEGATION_TOKEN", "USER"];
-const PATTERN_TYPES: &[&str] = &["", "", "", "LITERAL", "PREFIXED"];
-const PERMISSIONS: &[&str] = &["", "", "DENY", "ALLOW"];
 
 /// An ACL, or a filter for some, as requests name them.
 pub(super) struct Named<'r> {
@@ -55,21 +51,7 @@ impl Named<'_> {
             operation: named(OPERATIONS, self.operation, "operation")?,
             permission_type: named(PERMISSIONS, self.permission_type, "permissionType")?,
         };
-        if acl.resource_name.is_empty() {
-            return Err(Refusal::invalid_request("Resource name should not be empty"));
-        }
-        if acl.resource_type == "CLUSTER" && acl.resource_name != CLUSTER_NAME {
-            return Err(Refusal::invalid_request(format!(
-                "The only valid name for the CLUSTER resource is {CLUSTER_NAME}"
-            )));
-        }
-        if !acl.principal.contains(':') {
-            return Err(Refusal::invalid_request(format!(
-                "Could not parse principal from `{}` (no colon is present separating the principal type from the \
-                 principal name)",
-                acl.principal
-            )));
-        }
+        validate(&acl)?;
         Ok(acl)
     }
 

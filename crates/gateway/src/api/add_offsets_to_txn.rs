@@ -8,7 +8,7 @@ use wire::ErrorCode;
 use super::transaction_code::transaction_code;
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
 };
 

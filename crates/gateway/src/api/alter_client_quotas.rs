@@ -19,10 +19,9 @@ use wire::ErrorCode;
 
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
-    error::ApiError,
+    api::RequestContext,
+    error::{ApiError, Refusal},
     quotas::Quota,
-    refusal::Refusal,
 };
 
 pub(super) async fn handle(
@@ -49,7 +48,7 @@ pub(super) async fn handle(
     }
     if !request.validate_only {
         // What was set holds here before it is answered; other gateways look every two seconds.
-        ctx.shared.quotas.refresh(&ctx.shared.store.catalog).await?;
+        ctx.shared.limits.quotas.refresh(&ctx.shared.store.catalog).await?;
     }
     Ok(AlterClientQuotasResponse::default().with_entries(entries))
 }
@@ -83,7 +82,7 @@ async fn alter(ctx: &RequestContext, alteration: &Alteration, validate_only: boo
     }
     let Alteration { entity, set, remove } = alteration;
     let altered = ctx.shared.store.catalog.alter_client_quota(entity, set, remove).await;
-    altered.map_err(|error| Refusal::from_store(ctx, &error))?;
+    altered.map_err(|error| ctx.caller().refusal(&error))?;
     let (peer, principal) = (ctx.session.peer, ctx.session.principal());
     info!(?entity, ?set, ?remove, %peer, %principal, "client quotas changed");
     Ok(())

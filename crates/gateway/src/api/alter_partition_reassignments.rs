@@ -17,11 +17,10 @@ use store::{Leadership, TopicRef};
 use wire::ErrorCode;
 
 use crate::{
-    acl::{Operation, Resource},
-    context::RequestContext,
+    acl::{Operation, Resolved, Resource},
+    api::RequestContext,
     error::ApiError,
-    leader::leader,
-    resolve::Resolved,
+    membership::leader::leader,
 };
 
 const STAYS: &str = "partition reassignment is not supported; the only valid replica is the partition's current leader";

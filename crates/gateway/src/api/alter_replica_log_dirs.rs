@@ -14,9 +14,9 @@ use wire::ErrorCode;
 use super::describe_log_dirs::log_dir;
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
-    leader::leader,
+    membership::leader::leader,
 };
 
 pub(super) async fn handle(

@@ -23,10 +23,9 @@ use wire::ErrorCode;
 
 use super::group_fields::error_message;
 use crate::{
-    acl::{Operation, Resource},
-    context::RequestContext,
+    acl::{Operation, Resolved, Resource},
+    api::RequestContext,
     error::{ApiError, group_error_code},
-    resolve::Resolved,
 };
 
 pub(super) async fn handle(

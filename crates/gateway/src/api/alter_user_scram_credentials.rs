@@ -19,10 +19,9 @@ use wire::ErrorCode;
 
 use crate::{
     acl::{Operation, Resource},
+    api::RequestContext,
     authentication::{ITERATIONS, ScramMechanism},
-    context::RequestContext,
-    error::ApiError,
-    refusal::Refusal,
+    error::{ApiError, Refusal},
 };
 
 pub(super) async fn handle(

@@ -17,8 +17,8 @@ use kafka_protocol::{
 use wire::ErrorCode;
 use wire::messages::ResponseKind;
 
-use super::entry::Api;
-use crate::{context::RequestContext, error::ApiError};
+use super::{APIS, Api};
+use crate::{api::RequestContext, error::ApiError};
 
 /// Names of features and the level that each has, always: KIP-848's, 4.0-IV3's (Kafka: `MetadataVersion`), share
 /// groups with dead letters (KIP-1191) and KIP-890's.
@@ -40,7 +40,7 @@ pub(super) async fn handle(
     // Else each client would ask at once, and librdkafka log the id that it gets. Kafka tells of them where a broker has a
     // plugin that takes the metrics (`ApiVersionManager`).
     let has_subscriptions = ctx.shared.metrics.clients.has_subscriptions();
-    let told = ctx.shared.apis.iter().filter(|api| has_subscriptions || !is_for_telemetry(api));
+    let told = APIS.iter().filter(|api| has_subscriptions || !is_for_telemetry(api));
     let supported = FEATURES.map(|(name, level)| {
         let feature = SupportedFeatureKey::default().with_name(StrBytes::from_static_str(name));
         feature.with_min_version(level).with_max_version(level)

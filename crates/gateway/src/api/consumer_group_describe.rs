@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::{ApiError, group_error_code},
 };
 

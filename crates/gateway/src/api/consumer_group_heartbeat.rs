@@ -15,7 +15,7 @@ use wire::ErrorCode;
 use super::group_fields::{error_message, optional, text};
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::{ApiError, group_error_code},
 };
 

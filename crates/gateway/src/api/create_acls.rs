@@ -6,26 +6,20 @@ use kafka_protocol::{
     messages::{CreateAclsRequest, CreateAclsResponse, create_acls_response::AclCreationResult},
     protocol::StrBytes,
 };
-use tracing::info;
 use wire::ErrorCode;
 
 use super::acl_binding::Named;
 use crate::{
-    acl::{Operation, Resource},
-    context::RequestContext,
-    error::ApiError,
-    refusal::Refusal,
+    api::RequestContext,
+    error::{ApiError, Refusal},
+    operations::acls,
 };
 
 pub(super) async fn handle(
     ctx: &RequestContext,
-    version: i16,
+    _version: i16,
     request: &CreateAclsRequest,
 ) -> Result<CreateAclsResponse, ApiError> {
-    ctx.client().authorize(Operation::Alter, Resource::Cluster)?;
-    if !ctx.shared.authorizer.is_on() {
-        return Ok(error_response(version, request, ErrorCode::SecurityDisabled));
-    }
     let (mut acls, mut results) = (Vec::new(), Vec::with_capacity(request.creations.len()));
     for creation in &request.creations {
         let named = Named {
@@ -40,13 +34,7 @@ pub(super) async fn handle(
         let (code, message) = Refusal::told(named.acl().map(|acl| acls.push(acl)));
         results.push(AclCreationResult::default().with_error_code(code).with_error_message(message));
     }
-    let security = &ctx.shared.store.security;
-    security.create_acls(&acls).await?;
-    ctx.shared.authorizer.refresh(security).await?;
-    for acl in &acls {
-        let (peer, principal) = (ctx.session.peer, ctx.session.principal());
-        info!(target: "audit", ?acl, %peer, %principal, "ACL created");
-    }
+    acls::create(ctx.caller(), &acls).await?;
     Ok(CreateAclsResponse::default().with_results(results))
 }
 

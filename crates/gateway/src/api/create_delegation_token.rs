@@ -7,11 +7,12 @@ use tracing::info;
 use uuid::Uuid;
 use wire::ErrorCode;
 
-use super::{delegation_token, produce::now_ms};
+use super::delegation_token;
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
+    runtime::clock::now_ms,
 };
 
 /// The only type of principals that there is.
@@ -54,7 +55,7 @@ async fn create(
     if request.renewers.iter().any(|renewer| renewer.principal_type.as_str() != USER) {
         return Err(ErrorCode::InvalidPrincipalType.into());
     }
-    let issuer = &ctx.shared.authenticator.delegation_tokens;
+    let issuer = &ctx.shared.endpoints.authenticator.delegation_tokens;
     let token_id = Uuid::new_v4().to_string();
     let secret = issuer.secret(&token_id).ok_or(ErrorCode::DelegationTokenAuthDisabled)?;
     // Kafka takes others, as whom nobody ever logs in.

@@ -19,18 +19,14 @@ use kafka_protocol::{
     },
     protocol::StrBytes,
 };
-use store::{StoreError, TopicRef};
-use uuid::Uuid;
-use wire::{ErrorCode, TopicName};
+use wire::ErrorCode;
 
 use crate::{
     acl::{Operation, Resource},
-    config_resource::{BrokerConfigs, topic as topic_config, topic_entries},
-    context::RequestContext,
-    error::ApiError,
-    refusal::Refusal,
-    resolve::Resolved,
-    topic_creation::{self, check_brokers, check_maximum},
+    api::RequestContext,
+    config_resource::{BrokerConfigs, topic_entries},
+    error::{ApiError, Refusal},
+    operations::topic_creation::{self, Created, TopicSpec, check_brokers, check_maximum},
 };
 
 /// First version whose answer describes the new topic (KIP-525).
@@ -47,43 +43,36 @@ pub(super) async fn handle(
     for topic in &request.topics {
         *counts.entry(topic.name.as_str()).or_default() += 1;
     }
-    let names: Vec<_> = request.topics.iter().map(|topic| topic_creation::check_name(&topic.name)).collect();
-    let valid: Vec<_> = names.iter().flatten().map(|name| TopicRef::Name(name.as_str())).collect();
-    let mut present = match present(ctx, &valid).await {
-        Ok(present) => present.into_iter(),
+    let unique = request.topics.iter().filter(|topic| counts[topic.name.as_str()] == 1);
+    let specs = unique.map(|topic| spec(topic, ctx.shared.config.topics.num_partitions)).collect();
+    let outcome = async {
+        let brokers = BrokerConfigs::read(&ctx.shared.store.catalog, &ctx.shared.config).await?;
+        Ok((brokers, topic_creation::create_topics(ctx.caller(), specs, request.validate_only).await?.into_iter()))
+    };
+    let (brokers, mut created) = match outcome.await {
+        Ok(outcome) => outcome,
         Err(error) => {
-            let results = request.topics.iter().map(|topic| refused(topic, Refusal::from_store(ctx, &error)));
+            let results = request.topics.iter().map(|topic| refused(topic, ctx.caller().refusal(&error)));
             return Ok(CreateTopicsResponse::default().with_topics(results.collect()));
         }
     };
-    let brokers = BrokerConfigs::read(&ctx.shared).await?;
-    let mut results = Vec::with_capacity(counts.len());
-    for (topic, name) in request.topics.iter().zip(names) {
-        let name = name.map(|name| (name, present.next()));
-        let result = match counts.remove(topic.name.as_str()) {
-            None => continue, // the first of its name has answered for it
-            Some(1) => create(ctx, version, topic, name, request.validate_only, &brokers).await,
-            Some(_) => Err(Refusal::new(ErrorCode::InvalidRequest, "duplicate topic name in the request")),
+    // A name that appears more than once has one result.
+    let results = request.topics.iter().filter_map(|topic| {
+        let result = match counts.remove(topic.name.as_str())? {
+            1 => created.next()?,
+            _ => Err(Refusal::invalid_request("duplicate topic name in the request")),
         };
-        results.push(result.unwrap_or_else(|refusal| refused(topic, refusal)));
-    }
-    Ok(CreateTopicsResponse::default().with_topics(results))
+        Some(match result {
+            Ok(created) => succeeded(ctx, version, topic, &created, &brokers),
+            Err(refusal) => refused(topic, refusal),
+        })
+    });
+    Ok(CreateTopicsResponse::default().with_topics(results.collect()))
 }
 
 pub(super) fn error_response(_version: i16, request: &CreateTopicsRequest, code: ErrorCode) -> CreateTopicsResponse {
     let results = request.topics.iter().map(|topic| refused(topic, Refusal::from(code)));
     CreateTopicsResponse::default().with_topics(results.collect())
-}
-
-/// Which of them are there.
-async fn present(ctx: &RequestContext, topics: &[TopicRef<'_>]) -> Result<Vec<Resolved>, StoreError> {
-    let present = ctx.resolve(Operation::Create, topics.iter().copied()).await?;
-    if present.iter().all(|topic| topic.topic().is_err()) {
-        return Ok(present);
-    }
-    // Another gateway may just have deleted it.
-    ctx.shared.store.catalog.refresh(topics).await?;
-    ctx.resolve(Operation::Create, topics.iter().copied()).await
 }
 
 fn refused(topic: &CreatableTopic, refusal: Refusal) -> CreatableTopicResult {
@@ -93,41 +82,33 @@ fn refused(topic: &CreatableTopic, refusal: Refusal) -> CreatableTopicResult {
         .with_error_message(Some(StrBytes::from_string(refusal.message)))
 }
 
-async fn create(
+fn spec(topic: &CreatableTopic, default_partitions: i32) -> TopicSpec<'_> {
+    let configs =
+        topic.configs.iter().map(|config| (config.name.as_str(), config.value.as_ref().map(StrBytes::as_str)));
+    let partitions = match topic.assignments.is_empty() {
+        true => partition_count(topic, default_partitions),
+        false => assigned_partitions(topic),
+    };
+    TopicSpec { name: &topic.name, configs: configs.collect(), partitions }
+}
+
+fn succeeded(
     ctx: &RequestContext,
     version: i16,
     topic: &CreatableTopic,
-    name: Result<(TopicName, Option<Resolved>), Refusal>,
-    validate_only: bool,
+    created: &Created,
     brokers: &BrokerConfigs<'_>,
-) -> Result<CreatableTopicResult, Refusal> {
-    let (name, present) = name?;
-    check_absent(&name, present)?;
-    let collision = ctx.shared.store.catalog.check_collision(name.as_str()).await;
-    collision.map_err(|error| Refusal::from_store(ctx, &error))?;
-    let configs = topic_config::validate(
-        topic.configs.iter().map(|config| (config.name.as_str(), config.value.as_ref().map(StrBytes::as_str))),
-    )
-    .map_err(|message| Refusal::new(ErrorCode::InvalidConfig, message))?;
-    let partitions = match topic.assignments.is_empty() {
-        true => partition_count(topic, ctx.shared.config.topics.num_partitions)?,
-        false => assigned_partitions(topic)?,
-    };
-    let topic_id = match validate_only {
-        true => Uuid::nil(),
-        false => store(ctx, &name, partitions, configs.clone()).await?,
-    };
+) -> CreatableTopicResult {
     let mut result = CreatableTopicResult::default().with_name(topic.name.clone()).with_error_message(None);
-    let may_see = ctx.client().is_allowed(Operation::DescribeConfigs, Resource::Topic(name.as_str()));
+    let may_see = ctx.client().is_allowed(Operation::DescribeConfigs, Resource::Topic(&topic.name));
     if version >= DESCRIBED && !may_see {
         result.topic_config_error_code = ErrorCode::TopicAuthorizationFailed.code();
     } else if version >= DESCRIBED {
-        result.num_partitions = partitions;
+        result.num_partitions = created.partitions;
         result.replication_factor = 1;
-        result.configs = Some(described(&configs, brokers));
+        result.configs = Some(described(&created.configs, brokers));
     }
-    result.topic_id = topic_id;
-    Ok(result)
+    result.with_topic_id(created.topic_id)
 }
 
 fn described(set: &BTreeMap<String, String>, brokers: &BrokerConfigs<'_>) -> Vec<CreatableTopicConfigs> {
@@ -142,32 +123,6 @@ fn described(set: &BTreeMap<String, String>, brokers: &BrokerConfigs<'_>) -> Vec
     configs.collect()
 }
 
-fn check_absent(name: &TopicName, present: Option<Resolved>) -> Result<(), Refusal> {
-    match present.map(Resolved::into_topic) {
-        None | Some(Err(ErrorCode::UnknownTopicOrPartition)) => Ok(()),
-        Some(Err(code)) => Err(Refusal::from(code)),
-        Some(Ok(_)) => Err(already_exists(name)),
-    }
-}
-
-async fn store(
-    ctx: &RequestContext,
-    name: &TopicName,
-    partitions: i32,
-    configs: BTreeMap<String, String>,
-) -> Result<Uuid, Refusal> {
-    match topic_creation::create(ctx, name, partitions, configs).await {
-        Ok(topic) => Ok(topic.topic_id),
-        Err(StoreError::AlreadyExists(_)) => Err(already_exists(name)),
-        Err(error) => Err(Refusal::from_store(ctx, &error)),
-    }
-}
-
-/// In Kafka's words, which scripts around its tools look for.
-fn already_exists(name: &TopicName) -> Refusal {
-    Refusal::new(ErrorCode::TopicAlreadyExists, format!("Topic '{name}' already exists."))
-}
-
 /// Partitions of a topic without an assignment; checks the replication factor too.
 fn partition_count(topic: &CreatableTopic, default: i32) -> Result<i32, Refusal> {
     let factor = i32::from(topic.replication_factor);
@@ -175,16 +130,7 @@ fn partition_count(topic: &CreatableTopic, default: i32) -> Result<i32, Refusal>
         let message = format!("replication factor is {factor}; it must be at least 1");
         return Err(Refusal::new(ErrorCode::InvalidReplicationFactor, message));
     }
-    let partitions = match topic.num_partitions {
-        BROKER_DEFAULT => default,
-        count if count >= 1 => count,
-        count => {
-            let message = format!("number of partitions is {count}; it must be at least 1");
-            return Err(Refusal::new(ErrorCode::InvalidPartitions, message));
-        }
-    };
-    check_maximum(partitions)?;
-    Ok(partitions)
+    topic_creation::partition_count(Some(topic.num_partitions).filter(|count| *count != BROKER_DEFAULT), default)
 }
 
 /// Partitions of a topic with an assignment, which must be numbered from 0 without a gap

@@ -5,7 +5,7 @@ use kafka_protocol::protocol::StrBytes;
 use store::DelegationToken;
 use wire::ErrorCode;
 
-use crate::{config::SecurityProtocol, context::RequestContext, error::ApiError};
+use crate::{api::RequestContext, config::SecurityProtocol, error::ApiError};
 
 /// # Errors
 /// Who has not said who he is, or is in by a token himself, has nothing to do with them; nor has a role of the database, as
@@ -26,7 +26,7 @@ pub(super) fn check_client(ctx: &RequestContext) -> Result<(), ErrorCode> {
 /// # Errors
 /// There can be none; Postgres is away.
 pub(super) async fn all(ctx: &RequestContext) -> Result<Vec<DelegationToken>, ApiError> {
-    if !ctx.shared.authenticator.delegation_tokens.is_enabled() {
+    if !ctx.shared.endpoints.authenticator.delegation_tokens.is_enabled() {
         return Err(ErrorCode::DelegationTokenAuthDisabled.into());
     }
     Ok(ctx.shared.store.security.delegation_tokens(None).await?)
@@ -37,7 +37,7 @@ pub(super) async fn all(ctx: &RequestContext) -> Result<Vec<DelegationToken>, Ap
 /// # Errors
 /// As [`all`], or there is no such token.
 pub(super) async fn find(ctx: &RequestContext, secret: &[u8]) -> Result<DelegationToken, ApiError> {
-    let found = ctx.shared.authenticator.delegation_tokens.find(all(ctx).await?, secret);
+    let found = ctx.shared.endpoints.authenticator.delegation_tokens.find(all(ctx).await?, secret);
     found.ok_or_else(|| ErrorCode::DelegationTokenNotFound.into())
 }
 

@@ -6,14 +6,9 @@
 use kafka_protocol::messages::{
     DeleteGroupsRequest, DeleteGroupsResponse, GroupId, delete_groups_response::DeletableGroupResult,
 };
-use tracing::info;
 use wire::ErrorCode;
 
-use crate::{
-    acl::{Operation, Resource},
-    context::RequestContext,
-    error::ApiError,
-};
+use crate::{api::RequestContext, error::ApiError, operations::groups::delete};
 
 pub(super) async fn handle(
     ctx: &RequestContext,
@@ -22,18 +17,7 @@ pub(super) async fn handle(
 ) -> Result<DeleteGroupsResponse, ApiError> {
     let mut results = Vec::with_capacity(request.groups_names.len());
     for group_id in &request.groups_names {
-        let allowed = ctx.client().authorize(Operation::Delete, Resource::Group(group_id));
-        let deleted = match allowed {
-            Ok(()) => ctx.shared.coordinator.delete(group_id).await,
-            Err(code) => Err(code.into()),
-        };
-        let code = match deleted {
-            Ok(()) => {
-                info!(group = group_id.as_str(), peer = %ctx.session.peer, principal = %ctx.session.principal(), "group deleted");
-                ErrorCode::None
-            }
-            Err(error) => ctx.code(&error),
-        };
+        let code = delete(ctx.caller(), group_id).await.map_or_else(|error| ctx.code(&error), |()| ErrorCode::None);
         results.push(result(group_id, code));
     }
     Ok(DeleteGroupsResponse::default().with_results(results))

@@ -20,7 +20,11 @@ use store::{LogEnd, Offset, PartitionKey, TopicRef};
 use tracing::info;
 use wire::{ErrorCode, is_internal_topic};
 
-use crate::{acl::Operation, context::RequestContext, error::ApiError, resolve::Resolved};
+use crate::{
+    acl::{Operation, Resolved},
+    api::RequestContext,
+    error::ApiError,
+};
 
 /// Kafka: `DeleteRecordsRequest.HIGH_WATERMARK`.
 const END: i64 = -1;

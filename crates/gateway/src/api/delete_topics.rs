@@ -4,8 +4,6 @@
 //! INVALID_REQUEST. So is naming it twice, by whichever means: then it stays. `delete.topic.enable=false` gives
 //! TOPIC_DELETION_DISABLED, before v3 INVALID_REQUEST (Kafka: `ControllerApis.deleteTopics`).
 
-use std::{collections::HashMap, sync::Arc};
-
 use kafka_protocol::{
     messages::{
         DeleteTopicsRequest, DeleteTopicsResponse, TopicName, delete_topics_request::DeleteTopicState,
@@ -13,17 +11,10 @@ use kafka_protocol::{
     },
     protocol::StrBytes,
 };
-use store::{Topic, TopicRef};
-use tracing::info;
-use uuid::Uuid;
+use store::TopicRef;
 use wire::ErrorCode;
 
-use crate::{
-    acl::{Operation, Resource},
-    context::RequestContext,
-    error::ApiError,
-    resolve::Resolved,
-};
+use crate::{api::RequestContext, error::ApiError, operations::topics};
 
 /// First version in which topics may be named by id.
 const BY_ID: i16 = 6;
@@ -35,29 +26,16 @@ pub(super) async fn handle(
     version: i16,
     request: &DeleteTopicsRequest,
 ) -> Result<DeleteTopicsResponse, ApiError> {
-    if !ctx.shared.config.topics.delete_topics {
-        let code = if version < 3 { ErrorCode::InvalidRequest } else { ErrorCode::TopicDeletionDisabled };
-        return Ok(error_response(version, request, code));
-    }
     let states = states(version, request);
-    let may_all = ctx.client().is_allowed(Operation::Delete, Resource::Cluster);
-    let operation = if may_all { Operation::ClusterAction } else { Operation::Delete };
-    ctx.refresh(states.iter().flat_map(asked)).await?;
-    let mut resolved = ctx.resolve(operation, states.iter().flat_map(asked)).await?.into_iter();
-    let found: Vec<_> = states.iter().map(|state| find(state, &mut resolved)).collect();
-    let mut counts: HashMap<Uuid, usize> = HashMap::new();
-    for topic in found.iter().flatten() {
-        *counts.entry(topic.topic_id).or_default() += 1;
-    }
+    let named: Vec<_> = states.iter().flat_map(asked).collect();
+    let mut deleted = match topics::delete_topics(ctx.caller(), &named).await {
+        Err(ApiError::Code(ErrorCode::TopicDeletionDisabled)) if version < 3 => Err(ErrorCode::InvalidRequest)?,
+        deleted => deleted?.into_iter(),
+    };
     let mut responses = Vec::with_capacity(states.len());
-    for (state, topic) in states.iter().zip(found) {
-        let count = topic.as_ref().map_or(Some(1), |topic| counts.remove(&topic.topic_id));
-        let result = match (topic, count) {
-            (_, None) => continue, // the first of its name has answered for it
-            (Ok(topic), Some(1)) => delete(ctx, topic).await,
-            (Ok(_), Some(_)) => Err(ErrorCode::InvalidRequest),
-            (Err(code), _) => Err(code),
-        };
+    for state in &states {
+        let result = asked(state).map_or(Some(Err(ErrorCode::InvalidRequest)), |_| deleted.next().flatten());
+        let Some(result) = result else { continue };
         responses.push(match result {
             Ok(topic) => DeletableTopicResult::default()
                 .with_name(Some(TopicName(StrBytes::from_string(topic.name.clone()))))
@@ -88,19 +66,6 @@ fn asked(state: &DeleteTopicState) -> Option<TopicRef<'_>> {
         (None, false) => Some(TopicRef::Id(state.topic_id)),
         _ => None,
     }
-}
-
-fn find(state: &DeleteTopicState, resolved: &mut impl Iterator<Item = Resolved>) -> Result<Arc<Topic>, ErrorCode> {
-    asked(state).and_then(|_| resolved.next()).ok_or(ErrorCode::InvalidRequest)?.into_topic()
-}
-
-async fn delete(ctx: &RequestContext, topic: Arc<Topic>) -> Result<Arc<Topic>, ErrorCode> {
-    if !ctx.shared.store.delete_topic(&topic.name).await.map_err(|error| ctx.store_code(&error))? {
-        return Err(ErrorCode::UnknownTopicOrPartition);
-    }
-    ctx.shared.coordinator.invalidate_environment();
-    info!(topic = topic.name, peer = %ctx.session.peer, principal = %ctx.session.principal(), "topic deleted");
-    Ok(topic)
 }
 
 fn failed(version: i16, state: &DeleteTopicState, code: ErrorCode) -> DeletableTopicResult {

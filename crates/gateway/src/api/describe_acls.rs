@@ -13,21 +13,14 @@ use kafka_protocol::{
 use wire::ErrorCode;
 
 use super::acl_binding::{Named, Numbers};
-use crate::{
-    acl::{Operation, Resource},
-    context::RequestContext,
-    error::ApiError,
-};
+use crate::{api::RequestContext, error::ApiError, operations::acls};
 
 pub(super) async fn handle(
     ctx: &RequestContext,
     version: i16,
     request: &DescribeAclsRequest,
 ) -> Result<DescribeAclsResponse, ApiError> {
-    ctx.client().authorize(Operation::Describe, Resource::Cluster)?;
-    if !ctx.shared.authorizer.is_on() {
-        return Ok(error_response(version, request, ErrorCode::SecurityDisabled));
-    }
+    let acls = acls::list(ctx.caller()).await?;
     let filter = Named {
         resource_type: request.resource_type_filter,
         resource_name: request.resource_name_filter.as_ref(),
@@ -41,7 +34,7 @@ pub(super) async fn handle(
         return Ok(error_response(version, request, ErrorCode::InvalidRequest));
     }
     let mut resources: BTreeMap<_, Vec<AclDescription>> = BTreeMap::new();
-    for acl in ctx.shared.store.security.acls().await?.into_iter().filter(|acl| filter.passes(acl)) {
+    for acl in acls.into_iter().filter(|acl| filter.passes(acl)) {
         let numbers = Numbers::from(&acl);
         let entry = AclDescription::default()
             .with_principal(StrBytes::from_string(acl.principal))

@@ -18,9 +18,8 @@ use wire::ErrorCode;
 
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
-    error::ApiError,
-    refusal::Refusal,
+    api::RequestContext,
+    error::{ApiError, Refusal},
 };
 
 pub(super) async fn handle(

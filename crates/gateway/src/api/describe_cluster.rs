@@ -10,7 +10,11 @@ use kafka_protocol::{
 };
 use wire::ErrorCode;
 
-use crate::{acl::Resource, broker, context::RequestContext, error::ApiError};
+use crate::{
+    acl::Resource,
+    api::{RequestContext, broker},
+    error::ApiError,
+};
 
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;

@@ -27,12 +27,11 @@ use store::{ConfigResource, Topic, TopicRef};
 use wire::{ErrorCode, TopicName};
 
 use crate::{
-    acl::Operation,
+    acl::{Operation, Resolved},
+    api::RequestContext,
     config_resource::{self, BrokerConfigs, Entry, Kind, Synonym, topic_entries},
-    context::RequestContext,
-    error::ApiError,
-    refusal::Refusal,
-    resolve::Resolved,
+    error::{ApiError, Refusal},
+    operations::configs,
 };
 
 pub(super) async fn handle(
@@ -44,7 +43,7 @@ pub(super) async fn handle(
     let mut topics = ctx.resolve(Operation::DescribeConfigs, topics).await?.into_iter();
     let wanted: Vec<_> = request.resources.iter().filter_map(named).collect();
     let mut set = ctx.shared.store.catalog.configs(&wanted).await?.into_iter();
-    let brokers = BrokerConfigs::read(&ctx.shared).await?;
+    let brokers = BrokerConfigs::read(&ctx.shared.store.catalog, &ctx.shared.config).await?;
     let mut results = Vec::with_capacity(request.resources.len());
     let mut seen = HashSet::with_capacity(request.resources.len());
     let mut of_topics = HashMap::new();
@@ -58,8 +57,7 @@ pub(super) async fn handle(
             continue;
         }
         let described = |entries| described(version, request, resource, entries);
-        let allowed =
-            config_resource::authorize(ctx.client(), Operation::DescribeConfigs, resource.resource_type, name);
+        let allowed = configs::authorize(ctx.client(), Operation::DescribeConfigs, resource.resource_type, name);
         if let Err(code) = allowed {
             results.push(failed(resource, Refusal::from(code)));
             continue;
@@ -123,7 +121,7 @@ fn found(name: &str, topic: Option<Resolved>) -> Result<Arc<Topic>, Refusal> {
 }
 
 fn broker_entries(ctx: &RequestContext, name: &str, brokers: &BrokerConfigs<'_>) -> Result<Vec<Entry>, Refusal> {
-    Ok(match config_resource::broker_resource(ctx, name)? {
+    Ok(match configs::broker_resource(ctx.caller(), name)? {
         ConfigResource::Broker => config_resource::broker_entries(brokers, ctx.shared.advertised_listeners()),
         _ => config_resource::cluster_entries(brokers),
     })

@@ -14,7 +14,7 @@ use wire::ErrorCode;
 use super::delegation_token::{all, check_client, concerns, parts};
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
 };
 
@@ -38,7 +38,7 @@ pub(super) async fn handle(
                 || client.is_allowed(Operation::DescribeTokens, Resource::User(&token.owner)))
     };
     let told = tokens.into_iter().filter(is_told).map(|token| {
-        let secret = ctx.shared.authenticator.delegation_tokens.secret(&token.token_id).unwrap_or_default();
+        let secret = ctx.shared.endpoints.authenticator.delegation_tokens.secret(&token.token_id).unwrap_or_default();
         described(version, token, secret)
     });
     Ok(DescribeDelegationTokenResponse::default().with_tokens(told.collect()))

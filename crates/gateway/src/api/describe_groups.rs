@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::{ApiError, group_error_or_none},
 };
 

@@ -19,9 +19,9 @@ use wire::ErrorCode;
 
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
-    leader::leader,
+    membership::leader::leader,
 };
 
 pub(super) async fn handle(

@@ -14,7 +14,7 @@ use kafka_protocol::messages::{
 use store::{ActiveProducer, Offset, PartitionKey, TopicRef};
 use wire::{ErrorCode, TopicName};
 
-use crate::{acl::Operation, context::RequestContext, error::ApiError};
+use crate::{acl::Operation, api::RequestContext, error::ApiError};
 
 /// No coordinator has written a marker: transactions end without.
 const NO_COORDINATOR: i32 = -1;

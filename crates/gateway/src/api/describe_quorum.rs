@@ -13,12 +13,14 @@ use kafka_protocol::{
 };
 use wire::ErrorCode;
 
-use super::produce::now_ms;
 use crate::{
     acl::{Operation, Resource},
-    broker::{self, Broker},
-    context::RequestContext,
+    api::{
+        RequestContext,
+        broker::{self, Broker},
+    },
     error::ApiError,
+    runtime::clock::now_ms,
 };
 
 const METADATA: &str = "__cluster_metadata";

@@ -33,7 +33,7 @@ use wire::{
 use super::{group_fields::text, leader_epoch, side_by_side::side_by_side};
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
 };
 

@@ -25,10 +25,9 @@ use wire::ErrorCode;
 
 use crate::{
     acl::{Operation, Resource},
-    broker,
-    context::RequestContext,
+    api::{RequestContext, broker},
     error::ApiError,
-    leader::replicas,
+    membership::leader::replicas,
 };
 
 /// Partitions in one answer (Kafka: `max.request.partition.size.limit`).

@@ -15,8 +15,8 @@ use wire::ErrorCode;
 
 use crate::{
     acl::{Operation, Resource},
+    api::RequestContext,
     authentication::ScramMechanism,
-    context::RequestContext,
     error::ApiError,
 };
 

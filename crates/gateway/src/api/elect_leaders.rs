@@ -17,7 +17,7 @@ use wire::ErrorCode;
 
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
 };
 

@@ -5,8 +5,8 @@ use kafka_protocol::messages::{ExpireDelegationTokenRequest, ExpireDelegationTok
 use tracing::info;
 use wire::ErrorCode;
 
-use super::{delegation_token, produce::now_ms};
-use crate::{context::RequestContext, error::ApiError};
+use super::delegation_token;
+use crate::{api::RequestContext, error::ApiError, runtime::clock::now_ms};
 
 pub(super) async fn handle(
     ctx: &RequestContext,

@@ -40,11 +40,13 @@ use wire::{
 use self::prefetch::Prefetcher;
 use super::leader_epoch;
 use crate::{
-    broker::{self, Broker},
-    context::RequestContext,
+    api::{
+        RequestContext,
+        broker::{self, Broker},
+    },
     error::ApiError,
     fetch_session::{FINAL_EPOCH, FetchSession, INITIAL_EPOCH, NO_SESSION, SessionPartition, TopicKey},
-    leader::{leader, replica_in},
+    membership::leader::{leader, replica_in},
     net::budget::AnswerSpace,
 };
 
@@ -87,7 +89,7 @@ pub(super) async fn handle(
     version: i16,
     request: &FetchRequest,
 ) -> Result<FetchResponse, ApiError> {
-    let (sessions, by_id) = (&ctx.shared.fetch_sessions, version >= BY_ID);
+    let (sessions, by_id) = (&ctx.sessions.fetch, version >= BY_ID);
     let (id, epoch) = (request.session_id, request.session_epoch);
     if matches!(epoch, INITIAL_EPOCH | FINAL_EPOCH) {
         sessions.close(id);
@@ -299,7 +301,7 @@ async fn reserve(
     ctx.answer_memory.set(None);
     let wanted = max_bytes.max(1).min(session.due().map(|(_, partition)| partition.max_bytes.max(1)).sum());
     let until = deadline.max(Instant::now() + SPACE_TIME);
-    timeout_at(until, ctx.shared.budgets.answer(wanted)).await.ok()
+    timeout_at(until, ctx.shared.limits.budgets.answer(wanted)).await.ok()
 }
 
 /// And whether the limit has kept out more.

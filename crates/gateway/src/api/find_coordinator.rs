@@ -14,8 +14,10 @@ use wire::ErrorCode;
 
 use crate::{
     acl::{Operation, Resource},
-    broker::{self, Broker},
-    context::RequestContext,
+    api::{
+        RequestContext,
+        broker::{self, Broker},
+    },
     error::ApiError,
 };
 

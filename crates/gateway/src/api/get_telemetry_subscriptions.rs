@@ -13,7 +13,7 @@ use uuid::Uuid;
 use wire::{ErrorCode, batch::Compression};
 
 use crate::{
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
     metrics::{Client, MAX_REPORT},
 };

@@ -8,7 +8,7 @@ use wire::ErrorCode;
 use super::group_fields::optional;
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
 };
 

@@ -13,10 +13,10 @@ use kafka_protocol::{
 use wire::ErrorCode;
 
 use crate::{
-    config_resource::{Alteration, Change, Changes, Operation, alter},
-    context::RequestContext,
-    error::ApiError,
-    refusal::Refusal,
+    api::RequestContext,
+    config_resource::{Change, Changes, Operation},
+    error::{ApiError, Refusal},
+    operations::configs::{Alteration, alter},
 };
 
 pub(super) async fn handle(
@@ -24,7 +24,7 @@ pub(super) async fn handle(
     _version: i16,
     request: &IncrementalAlterConfigsRequest,
 ) -> Result<IncrementalAlterConfigsResponse, ApiError> {
-    let results = alter(ctx, request.resources.iter().map(alteration).collect(), request.validate_only).await;
+    let results = alter(ctx.caller(), request.resources.iter().map(alteration).collect(), request.validate_only).await;
     let responses = request.resources.iter().zip(results).map(|(resource, result)| answered(resource, result));
     Ok(IncrementalAlterConfigsResponse::default().with_responses(responses.collect()))
 }

@@ -3,7 +3,7 @@
 use store::StoreError;
 use wire::ErrorCode;
 
-use crate::context::RequestContext;
+use crate::api::RequestContext;
 
 /// The epoch by which a request is judged that names these; −1 names none.
 ///

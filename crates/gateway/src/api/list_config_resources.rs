@@ -14,9 +14,8 @@ use wire::ErrorCode;
 
 use crate::{
     acl::{Operation, Resource},
-    broker,
+    api::{RequestContext, broker},
     config_resource::Kind,
-    context::RequestContext,
     error::ApiError,
 };
 

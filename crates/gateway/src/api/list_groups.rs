@@ -10,11 +10,7 @@ use kafka_protocol::{
 use wire::ErrorCode;
 
 use super::group_fields::text;
-use crate::{
-    acl::{Operation, Resource},
-    context::RequestContext,
-    error::ApiError,
-};
+use crate::{api::RequestContext, error::ApiError, operations::groups::list_coordinated};
 
 /// First version with states.
 const STATES: i16 = 4;
@@ -28,12 +24,8 @@ pub(super) async fn handle(
 ) -> Result<ListGroupsResponse, ApiError> {
     let states: Vec<String> = request.states_filter.iter().map(ToString::to_string).collect();
     let types: Vec<String> = request.types_filter.iter().map(ToString::to_string).collect();
-    let all = ctx.shared.coordinator.list().await?;
-    let is_told = |group: &groups::ListedGroup| {
-        ctx.client().is_allowed(Operation::Describe, Resource::Cluster)
-            || ctx.client().is_allowed(Operation::Describe, Resource::Group(&group.group_id))
-    };
-    let groups = all.into_iter().filter(|group| group.passes(&states, &types) && is_told(group));
+    let all = list_coordinated(ctx.caller()).await?;
+    let groups = all.into_iter().filter(|group| group.passes(&states, &types));
     let groups = groups.map(|group| listed(version, group));
     Ok(ListGroupsResponse::default().with_groups(groups.collect()))
 }

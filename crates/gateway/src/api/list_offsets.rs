@@ -20,7 +20,7 @@ use store::{LogEnd, Offset, PartitionKey, Store, StoreError, TopicRef};
 use wire::ErrorCode;
 
 use super::{fetch::isolation, leader_epoch, side_by_side::side_by_side};
-use crate::{acl::Operation, context::RequestContext, error::ApiError};
+use crate::{acl::Operation, api::RequestContext, error::ApiError};
 
 /// First version whose answers tell the leader epoch (KIP-320).
 const FIRST_WITH_EPOCH: i16 = 4;

@@ -16,9 +16,9 @@ use wire::ErrorCode;
 
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
-    re2,
+    parsing::re2,
 };
 
 /// Kafka: `org.apache.kafka.coordinator.transaction.TransactionState`.

@@ -32,11 +32,10 @@ use wire::ErrorCode;
 
 use crate::{
     acl::{Operation, Resource},
-    broker,
-    context::RequestContext,
+    api::{RequestContext, broker},
     error::ApiError,
-    leader::replicas,
-    topic_creation,
+    membership::leader::replicas,
+    operations::topic_creation,
 };
 
 /// First version whose topics may be asked for by id, and have no name then.
@@ -166,7 +165,14 @@ async fn auto_create(
         return Err(ErrorCode::UnknownTopicOrPartition);
     }
     ctx.client().authorize_topic(Operation::Create, name.as_str())?;
-    match topic_creation::create(ctx, &name, ctx.shared.config.topics.num_partitions, Default::default()).await {
+    match topic_creation::create_authorized(
+        ctx.caller(),
+        &name,
+        ctx.shared.config.topics.num_partitions,
+        Default::default(),
+    )
+    .await
+    {
         Ok(topic) => Ok(topic),
         // Another client asked at the same moment.
         Err(StoreError::AlreadyExists(_)) => match ctx.shared.store.catalog.topic(name.as_str()).await {

@@ -19,7 +19,7 @@ use wire::ErrorCode;
 use super::{group_fields::optional, topic_ref::topic_ref};
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
 };
 

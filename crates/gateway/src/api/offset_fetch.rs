@@ -27,10 +27,9 @@ use wire::ErrorCode;
 
 use super::{side_by_side::side_by_side, topic_ref::topic_ref};
 use crate::{
-    acl::{Operation, Resource},
-    context::RequestContext,
+    acl::{Operation, Resolved, Resource},
+    api::RequestContext,
     error::ApiError,
-    resolve::Resolved,
 };
 
 /// First version that asks for many groups.

@@ -20,7 +20,7 @@ use wire::ErrorCode;
 use super::leader_epoch;
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
 };
 

@@ -22,15 +22,7 @@
 //!
 //! Rules: `KafkaApis.handleProduceRequest`, `ProduceRequest.validateRecords`, `LogValidator`.
 
-mod prepare;
-mod schema_decoder;
-mod schema_id;
-mod schema_validation;
-
-use std::{
-    sync::Arc,
-    time::{SystemTime, UNIX_EPOCH},
-};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::{FutureExt, future::BoxFuture};
@@ -42,25 +34,19 @@ use kafka_protocol::{
     },
     protocol::StrBytes,
 };
-use store::{Append, AppendError, AppendReply, Producer, Schedule, StorageFormat, Topic, TopicConfig};
+use store::{AppendError, AppendReply, Producer};
 use uuid::Uuid;
 use wire::messages::ResponseKind;
 use wire::{
     ErrorCode,
-    batch::{BatchError, BatchHeader, BatchView, Compression, ProduceLimits, ProducedBatch, Record},
+    batch::{BatchHeader, BatchView},
 };
 
-use self::{
-    prepare::{Prepared, prepare},
-    schema_id::Part,
-    schema_validation::{Invalid, Validation},
-};
-use super::{entry::Reply, topic_ref::topic_ref, transaction_code::transaction_code};
+use super::{Reply, topic_ref::topic_ref, transaction_code::transaction_code};
 use crate::{
-    acl::{Operation, Resource},
-    context::RequestContext,
-    error::{append_error_code, batch_error_code},
-    resolve::Resolved,
+    acl::{Operation, Resolved, Resource},
+    api::RequestContext,
+    operations::produce::{Failure, ProducerFeatures, append},
 };
 
 /// First version in which a producer may use zstd (KIP-110).
@@ -96,7 +82,7 @@ pub(super) async fn accept(ctx: RequestContext, version: i16, request: ProduceRe
     }
     async move {
         let response = finish(topics, version, ctx.api.unavailable).await;
-        let response = response.with_throttle_time_ms(ctx.shared.budgets.produce_throttle_ms());
+        let response = response.with_throttle_time_ms(ctx.shared.limits.budgets.produce_throttle_ms());
         if acks != 0 {
             return Reply::Respond(ResponseKind::Produce(response));
         }
@@ -164,26 +150,6 @@ struct AcceptedTopic {
     partitions: Vec<(i32, Result<AppendReply, Failure>)>,
 }
 
-/// Why a partition's batch is not stored, as the client is told.
-struct Failure {
-    code: ErrorCode,
-    message: Option<String>,
-    /// Index of each refused record within its batch.
-    records: Vec<(i32, StrBytes)>,
-}
-
-impl From<ErrorCode> for Failure {
-    fn from(code: ErrorCode) -> Self {
-        Self { code, message: None, records: Vec::new() }
-    }
-}
-
-impl From<BatchError> for Failure {
-    fn from(error: BatchError) -> Self {
-        Self { code: batch_error_code(&error), message: Some(error.to_string()), records: Vec::new() }
-    }
-}
-
 async fn accept_topic(
     ctx: &RequestContext,
     version: i16,
@@ -192,137 +158,15 @@ async fn accept_topic(
     topic: &Resolved,
 ) -> AcceptedTopic {
     let mut partitions = Vec::with_capacity(data.partition_data.len());
-    for partition in data.partition_data {
-        partitions.push((partition.index, accept_partition(ctx, version, transactional_id, partition, topic).await));
+    let features = ProducerFeatures {
+        transactional_id,
+        supports_zstd: version >= FIRST_ZSTD_VERSION,
+        begins_at_zero: version >= ADDS_PARTITIONS,
+    };
+    for PartitionProduceData { index, records, .. } in data.partition_data {
+        partitions.push((index, append(ctx.caller(), topic, index, records.unwrap_or_default(), features).await));
     }
     AcceptedTopic { name: data.name, id: data.topic_id, partitions }
-}
-
-async fn accept_partition(
-    ctx: &RequestContext,
-    version: i16,
-    transactional_id: Option<&Arc<str>>,
-    data: PartitionProduceData,
-    topic: &Resolved,
-) -> Result<AppendReply, Failure> {
-    let shared = &ctx.shared;
-    let partition = topic.partition(data.index)?;
-    if shared.shutdown.turns_away() {
-        return Err(ErrorCode::NotLeaderOrFollower.into());
-    }
-    let config = topic.topic()?.config;
-    let default_max_bytes = shared.config.topics.message_max_bytes as usize;
-    let limits = ProduceLimits {
-        max_batch_bytes: config.max_message_bytes.unwrap_or(default_max_bytes),
-        max_decompressed_bytes: shared.config.limits.max_request_bytes as usize,
-    };
-    let sent = data.records.unwrap_or_default();
-    let check = move |batch: &ProducedBatch| check_for_topic(batch, version, &config, now_ms());
-    let Prepared { mut batch, format, scheduling, memory } =
-        prepare(&shared.budgets.batches, sent, limits, config, check).await?;
-    if config.validates_schemas() {
-        Box::pin(validate_schemas(ctx, topic.topic()?, &batch)).await?;
-        if format == StorageFormat::Batches {
-            batch.records = Bytes::new();
-        }
-    }
-    let waits = format == StorageFormat::Batches && config.storage_format == StorageFormat::Rows;
-    Ok(shared.store.log.append(Append {
-        partition,
-        batch,
-        format,
-        log_append_time: config.log_append_time,
-        scheduling,
-        transactional_id: transactional_id.cloned(),
-        begins_at_zero: version >= ADDS_PARTITIONS,
-        // As a whole batch it has no keys by which a policy could go; its records are looked at when they are committed.
-        role: ctx.session.principal().role().filter(|_| !waits).cloned(),
-        reservation: Box::new(memory),
-    }))
-}
-
-async fn validate_schemas(ctx: &RequestContext, topic: &Topic, batch: &ProducedBatch) -> Result<(), Failure> {
-    for (part, check) in [(Part::Key, topic.config.key_check), (Part::Value, topic.config.value_check)] {
-        let Some(check) = check else { continue };
-        let validation = Validation { registry: &ctx.shared.registry, topic: &topic.name, part, check, batch };
-        validation.run().await.map_err(|invalid| match invalid {
-            Invalid::Store(error) => Failure::from(ctx.store_code(&error)),
-            Invalid::Records(records) => Failure {
-                code: ErrorCode::InvalidRecord,
-                message: records.first().map(|(_, reason)| format!("Schema validation failed. {reason}")),
-                records: records.into_iter().map(|(index, reason)| (index, StrBytes::from_string(reason))).collect(),
-            },
-        })?;
-    }
-    Ok(())
-}
-
-/// Milliseconds since 1970, UTC.
-pub(super) fn now_ms() -> i64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as i64)
-}
-
-/// What depends on the version and the topic's configuration.
-fn check_for_topic(batch: &ProducedBatch, version: i16, config: &TopicConfig, now_ms: i64) -> Result<(), Failure> {
-    if version < FIRST_ZSTD_VERSION && matches!(batch.header.compression(), Ok(Compression::Zstd)) {
-        return Err(ErrorCode::UnsupportedCompressionType.into());
-    }
-    let summary = batch.summary;
-    if config.compacted && summary.has_null_key {
-        refuse_records(batch, ErrorCode::InvalidRecord, NO_KEY, |record| record.key.is_none())?;
-    }
-    if config.scheduling_headers && batch.sizes.headers > 0 {
-        reject_records(batch, ErrorCode::InvalidRecord, |record| Schedule::of(record).err())?;
-    }
-    let may_become_rows = config.storage_format == StorageFormat::Rows || config.scheduling_headers;
-    if may_become_rows && batch.sizes.headers > MAX_HEADERS {
-        refuse_records(batch, ErrorCode::InvalidRecord, TOO_MANY_HEADERS, |record| record.headers.len() > MAX_HEADERS)?;
-    }
-    let allowed = config.timestamp_range(now_ms);
-    let is_in_range = allowed.contains(&summary.min_timestamp) && allowed.contains(&summary.max_timestamp);
-    if !config.log_append_time && !is_in_range {
-        // Records without a timestamp carry -1 and are always accepted (`LogValidator.validateTimestamp`).
-        refuse_records(batch, ErrorCode::InvalidTimestamp, BAD_TIME, |record| {
-            let timestamp = batch.timestamp(record);
-            timestamp != -1 && !allowed.contains(&timestamp)
-        })?;
-    }
-    Ok(())
-}
-
-const NO_KEY: &str = "Compacted topic cannot accept message without key";
-const BAD_TIME: &str =
-    "Timestamp is outside the range allowed by message.timestamp.before.max.ms and message.timestamp.after.max.ms";
-const TOO_MANY_HEADERS: &str = "Record has more headers than a PostgreSQL jsonb value can hold";
-/// A jsonb array holds 256 MiB, and an empty header takes 20 bytes. Checked before gigabytes of JSON are built.
-const MAX_HEADERS: usize = (1 << 28) / 20;
-/// Records that one answer names at the most.
-const MAX_RECORD_ERRORS: usize = 100;
-
-/// Refuses the whole batch if it has such a record (Kafka: `LogValidator.processRecordErrors`).
-fn refuse_records(
-    batch: &ProducedBatch,
-    code: ErrorCode,
-    reason: &'static str,
-    is_bad: impl Fn(&Record<'_>) -> bool,
-) -> Result<(), Failure> {
-    reject_records(batch, code, |record| is_bad(record).then_some(reason))
-}
-
-/// The same with a reason per record.
-fn reject_records(
-    batch: &ProducedBatch,
-    code: ErrorCode,
-    reason: impl Fn(&Record<'_>) -> Option<&'static str>,
-) -> Result<(), Failure> {
-    let bad =
-        batch.records().filter_map(|record| Some((record.offset_delta, StrBytes::from_static_str(reason(&record)?))));
-    let records: Vec<_> = bad.take(MAX_RECORD_ERRORS).collect();
-    if records.is_empty() {
-        return Ok(());
-    }
-    let message = Some("One or more records have been rejected".to_owned());
-    Err(Failure { code, message, records })
 }
 
 async fn finish(topics: Vec<AcceptedTopic>, version: i16, unavailable: ErrorCode) -> ProduceResponse {
@@ -352,17 +196,10 @@ async fn stored(index: i32, reply: AppendReply, version: i16, unavailable: Error
         Ok(Err(AppendError::NotInTransaction)) if version >= ABORTABLE => {
             failed(index, &ErrorCode::TransactionAbortable.into())
         }
-        Ok(Err(error)) => failed(index, &not_stored(&error, unavailable)),
+        Ok(Err(error)) => failed(index, &Failure::not_stored(&error, unavailable)),
         // The writer has gone; it is unknown whether the batch is stored.
         Err(_) => failed(index, &unavailable.into()),
     }
-}
-
-fn not_stored(error: &AppendError, unavailable: ErrorCode) -> Failure {
-    let code = append_error_code(error, unavailable);
-    // Of Postgres' words only those that tell the producer what is wrong with its records.
-    let message = (code == ErrorCode::InvalidRecord).then(|| error.to_string());
-    Failure { code, message, records: Vec::new() }
 }
 
 fn failed(index: i32, failure: &Failure) -> PartitionProduceResponse {

@@ -9,7 +9,7 @@ use wire::{
 };
 
 use crate::{
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
     metrics::{Client, MAX_REPORT},
 };

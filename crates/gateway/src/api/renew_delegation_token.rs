@@ -4,8 +4,8 @@
 use kafka_protocol::messages::{RenewDelegationTokenRequest, RenewDelegationTokenResponse};
 use wire::ErrorCode;
 
-use super::{delegation_token, produce::now_ms};
-use crate::{context::RequestContext, error::ApiError};
+use super::delegation_token;
+use crate::{api::RequestContext, error::ApiError, runtime::clock::now_ms};
 
 pub(super) async fn handle(
     ctx: &RequestContext,
@@ -19,7 +19,7 @@ pub(super) async fn handle(
         return Err(ErrorCode::DelegationTokenExpired.into());
     }
     delegation_token::check_renewer(ctx, &token)?;
-    let longest = ctx.shared.authenticator.delegation_tokens.expiry_time_ms;
+    let longest = ctx.shared.endpoints.authenticator.delegation_tokens.expiry_time_ms;
     let asked = Some(request.renew_period_ms).filter(|asked| *asked > 0).unwrap_or(longest);
     let expires = now.saturating_add(asked.min(longest)).min(token.max_at_ms);
     ctx.shared.store.security.set_delegation_token_expiry(&token.token_id, Some(expires)).await?;

@@ -11,14 +11,14 @@ use kafka_protocol::{
 };
 use wire::ErrorCode;
 
-use crate::{authentication::LoginError, context::RequestContext, error::ApiError};
+use crate::{api::RequestContext, authentication::LoginError, error::ApiError};
 
 pub(super) async fn handle(
     ctx: &RequestContext,
     version: i16,
     request: &SaslAuthenticateRequest,
 ) -> Result<SaslAuthenticateResponse, ApiError> {
-    let answer = match ctx.shared.authenticator.answer(&ctx.session, &request.auth_bytes).await {
+    let answer = match ctx.shared.endpoints.authenticator.answer(&ctx.session, &request.auth_bytes).await {
         Ok(answer) => answer,
         Err(LoginError::Store(error)) => return Err(error.into()),
         Err(LoginError::Unavailable(_)) => return Ok(error_response(version, request, ErrorCode::RequestTimedOut)),

@@ -11,8 +11,8 @@ use kafka_protocol::{
 use wire::ErrorCode;
 
 use crate::{
+    api::RequestContext,
     config::{Mechanism, SecurityProtocol},
-    context::RequestContext,
     error::ApiError,
 };
 
@@ -31,7 +31,7 @@ pub(super) async fn handle(
             ErrorCode::None
         }
         None => {
-            ctx.shared.authenticator.reject_mechanism(&ctx.session, &request.mechanism);
+            ctx.shared.endpoints.authenticator.reject_mechanism(&ctx.session, &request.mechanism);
             ErrorCode::UnsupportedSaslMechanism
         }
     };

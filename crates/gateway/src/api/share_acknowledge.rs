@@ -18,7 +18,7 @@ use wire::{
 
 use super::share_request::{Batch, Failure, PendingAcknowledgements, by_topic, identify};
 use crate::{
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
     share_session::{FINAL_EPOCH, INITIAL_EPOCH, SharePartition},
 };
@@ -44,7 +44,7 @@ async fn acknowledge(
     request: &ShareAcknowledgeRequest,
 ) -> Result<ShareAcknowledgeResponse, Failure> {
     let (group_id, member_id) = identify(ctx, request.group_id.as_ref(), request.member_id.as_ref())?;
-    let (sessions, epoch) = (&ctx.shared.share_sessions, request.share_session_epoch);
+    let (sessions, epoch) = (&ctx.sessions.share, request.share_session_epoch);
     if epoch == INITIAL_EPOCH {
         return Err(Failure::new(ErrorCode::InvalidShareSessionEpoch, "Only ShareFetch can open a share session."));
     }

@@ -39,7 +39,7 @@ use self::{
 };
 use super::share_request::{Batch, Failure, PendingAcknowledgements, by_topic, identify};
 use crate::{
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
     share_session::{FINAL_EPOCH, INITIAL_EPOCH, POLL_INTERVAL, SharePartition, ShareSession},
 };
@@ -70,7 +70,7 @@ pub(super) async fn handle(
     }
     let response = Box::pin(fetch(ctx, request, &session, &requested)).await;
     if request.share_session_epoch == FINAL_EPOCH {
-        ctx.shared.share_sessions.close(&session).await;
+        ctx.sessions.share.close(&session).await;
     }
     if has_only_errors(&response) {
         // Clients retry immediately.
@@ -130,7 +130,7 @@ fn find_session(
     if ![BATCH_OPTIMIZED, RECORD_LIMIT].contains(&request.share_acquire_mode) {
         return Err(Failure::invalid("ShareAcquireMode must be 0 (batch-optimized) or 1 (record limit)."));
     }
-    let (sessions, added) = (&ctx.shared.share_sessions, requested.keys().copied().collect());
+    let (sessions, added) = (&ctx.sessions.share, requested.keys().copied().collect());
     if request.share_session_epoch == INITIAL_EPOCH {
         if requested.values().any(|batches| !batches.is_empty()) {
             return Err(Failure::invalid("A request that opens a share session cannot acknowledge records."));

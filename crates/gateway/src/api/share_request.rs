@@ -11,7 +11,7 @@ use wire::ErrorCode;
 pub(super) use self::{acknowledgements::PendingAcknowledgements, batches::Batch, failure::Failure};
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     share_session::SharePartition,
 };
 

@@ -5,7 +5,7 @@ use std::iter::{empty, once};
 use wire::ErrorCode;
 use wire::messages::ResponseKind;
 
-use super::entry::Reply;
+use super::Reply;
 
 impl Reply {
     /// The first error of the answer, at whatever depth; none if all went well.

@@ -3,7 +3,7 @@
 use store::TransactionError;
 use wire::ErrorCode;
 
-use crate::context::RequestContext;
+use crate::api::RequestContext;
 
 /// What the client is told. `knows_fencing`: its version of the API has PRODUCER_FENCED (KIP-588); others take
 /// INVALID_PRODUCER_EPOCH for the same.

@@ -17,7 +17,7 @@ use wire::ErrorCode;
 use super::{group_fields::optional, offset_commit::is_longer, transaction_code::transaction_code};
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
 };
 

@@ -15,7 +15,7 @@ use wire::ErrorCode;
 use super::api_versions::FEATURES;
 use crate::{
     acl::{Operation, Resource},
-    context::RequestContext,
+    api::RequestContext,
     error::ApiError,
 };
 

@@ -15,10 +15,9 @@ use wire::ErrorCode;
 
 use super::transaction_code::transaction_code;
 use crate::{
-    acl::{Operation, Resource},
-    context::RequestContext,
+    acl::{Operation, Resolved, Resource},
+    api::RequestContext,
     error::ApiError,
-    resolve::Resolved,
 };
 
 pub(super) async fn handle(

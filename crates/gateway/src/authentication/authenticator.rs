@@ -15,9 +15,9 @@ use super::{
     scram::{self, Challenge, Step},
 };
 use crate::{
+    authentication::{Principal, Session},
     config::{Mechanism, Passwords, PasswordsOf, ServerConfig},
-    net::log_limit::LogLimit,
-    session::{Principal, Session},
+    runtime::log_limit::LogLimit,
 };
 
 /// Until somebody who was refused is told so (Kafka: `connection.failed.authentication.delay.ms`).

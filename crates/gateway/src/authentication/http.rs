@@ -11,7 +11,7 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 use ring::digest::{SHA256, digest};
 
 use super::{authenticator::Authenticator, identity::LoginError};
-use crate::{config::Mechanism, session::Session};
+use crate::{authentication::Session, config::Mechanism};
 
 /// The values of the `WWW-Authenticate` headers of a 401 response.
 pub(crate) const CHALLENGES: [&str; 2] =

@@ -14,8 +14,8 @@ use tracing::{debug, info, warn};
 use super::ready::advance_sequences;
 use crate::{
     config::Switch,
-    context::Shared,
-    periodic::{Next, Periodic, never},
+    operations::Shared,
+    runtime::periodic::{Next, Periodic, never},
 };
 
 const SLOT: i32 = 0;

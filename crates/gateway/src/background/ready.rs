@@ -7,9 +7,9 @@ use tracing::{info, warn};
 
 use super::startup_settings;
 use crate::{
-    context::Shared,
-    declared_topics,
-    periodic::{Next, Periodic, always, never},
+    background::declared_topics,
+    operations::Shared,
+    runtime::periodic::{Next, Periodic, always, never},
 };
 
 /// What has to be there before the first request: the schema, the ACLs and the declared topics.

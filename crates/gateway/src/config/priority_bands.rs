@@ -21,7 +21,7 @@ impl FromStr for PriorityBands {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let bands: Vec<Value> = crate::untrusted_json::from_slice(text.as_bytes())
+        let bands: Vec<Value> = crate::parsing::untrusted_json::from_slice(text.as_bytes())
             .map_err(|error| format!("expected a JSON array such as {} ({error})", Self::DEFAULT))?;
         // jsonb cannot hold every escape, and the database's encoding may not hold other characters.
         if !text.is_ascii() || text.contains(r"\u") {

@@ -10,7 +10,7 @@ use super::{
     kind::Kind,
     topic,
 };
-use crate::refusal::Refusal;
+use crate::error::Refusal;
 
 /// Kafka: `AlterConfigOp.OpType`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,7 +72,7 @@ impl<'r> Changes<'r> {
     }
 
     /// The new value, if setting `name` is the only change.
-    pub(super) fn only_value_of(&self, name: &str) -> Option<&'r str> {
+    pub(crate) fn only_value_of(&self, name: &str) -> Option<&'r str> {
         match self.changes[..] {
             [(changed, Operation::Set, value)] if changed == name => Some(value),
             _ => None,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use store::{ConfigResource, StoreError};
+use store::{Catalog, ConfigResource, StoreError};
 
 use super::{
     broker::{self, FixedConfig},
@@ -10,10 +10,7 @@ use super::{
     definition::{ConfigDef, ConfigType},
     group, topic,
 };
-use crate::{
-    config::{Config, PriorityBands, ServerConfig},
-    context::Shared,
-};
+use crate::config::{Config, PriorityBands, ServerConfig};
 
 type Configs = BTreeMap<String, String>;
 
@@ -88,17 +85,17 @@ pub(crate) struct BrokerConfigs<'s> {
 impl<'s> BrokerConfigs<'s> {
     /// # Errors
     /// As every statement.
-    pub(crate) async fn read(shared: &'s Shared) -> Result<Self, StoreError> {
+    pub(crate) async fn read(catalog: &Catalog, server: &'s ServerConfig) -> Result<Self, StoreError> {
         let resources = [
             ConfigResource::Broker,
             ConfigResource::BrokerDefault,
             ConfigResource::BrokerStatic,
             ConfigResource::TopicStatic,
         ];
-        let found = shared.store.catalog.configs(&resources).await?;
+        let found = catalog.configs(&resources).await?;
         let [own, cluster, mut startup, mut options] = <[Configs; 4]>::try_from(found).unwrap_or_default();
         startup.extend(options.remove_entry(PriorityBands::CONFIG));
-        Ok(Self { own, cluster, startup, server: &shared.config, defaults: Config::defaults().server })
+        Ok(Self { own, cluster, startup, server, defaults: Config::defaults().server })
     }
 
     /// All values of a configuration, under the name that it has on brokers.

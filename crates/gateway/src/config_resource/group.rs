@@ -78,7 +78,7 @@ pub(super) fn overrides(options: &ServerConfig) -> Vec<GroupOverride> {
 ///
 /// # Errors
 /// The reason for `INVALID_CONFIG`.
-pub(super) fn check_limits(
+pub(crate) fn check_limits(
     previous: &BTreeMap<String, String>,
     configs: &BTreeMap<String, String>,
     options: &ServerConfig,

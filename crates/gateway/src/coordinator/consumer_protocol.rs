@@ -7,7 +7,7 @@ use groups::{
 };
 
 use super::handle::Coordinator;
-use crate::{error::ApiError, re2};
+use crate::{error::ApiError, parsing::re2};
 
 impl Coordinator {
     /// ConsumerGroupHeartbeat.

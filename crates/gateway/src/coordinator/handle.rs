@@ -12,7 +12,7 @@ use wire::ErrorCode;
 use super::{
     active_group::ActiveGroup, clock::MonotonicClock, environment::EnvironmentCache, slot::SlotGroups, written::Written,
 };
-use crate::{acl::Authorizer, config::ServerConfig, membership::Membership, net::shutdown::Shutdown};
+use crate::{acl::Authorizer, config::ServerConfig, membership::Membership, runtime::shutdown::Shutdown};
 
 /// The groups of one gateway.
 #[derive(Debug)]

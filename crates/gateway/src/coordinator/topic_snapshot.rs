@@ -9,7 +9,7 @@ use groups::{TopicMetadata, TopicPattern, TopicSource};
 use store::TopicSummary;
 use uuid::Uuid;
 
-use crate::{acl::Authorizer, re2};
+use crate::{acl::Authorizer, parsing::re2};
 
 /// The cache of matches is cleared at this size, because clients choose the expressions.
 const MAX_CACHED_PATTERNS: usize = 1_000;

@@ -11,7 +11,7 @@ use store::{Offset, PartitionKey, StoreError, Subscription, Topic};
 use wire::ErrorCode;
 
 use super::topics::{self, SessionTopic, TopicKey};
-use crate::{acl::Client, resolve::Resolver};
+use crate::acl::{Client, Resolver};
 
 /// What one reader reads.
 ///

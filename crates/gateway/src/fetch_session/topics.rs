@@ -8,10 +8,7 @@ use store::{StoreError, TopicRef};
 use uuid::Uuid;
 use wire::ErrorCode;
 
-use crate::{
-    acl::{Client, Operation},
-    resolve::{Resolved, Resolver},
-};
+use crate::acl::{Client, Operation, Resolved, Resolver};
 
 /// How requests name a topic: by id from Fetch 13 on.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]

@@ -16,9 +16,8 @@ use tracing::info;
 
 use crate::{
     acl::{Client, Operation, Resource},
-    authentication::{HTTP_CHALLENGES, HttpLogin, HttpLoginError},
-    context::Shared,
-    session::{Listener, Session},
+    authentication::{HTTP_CHALLENGES, HttpLogin, HttpLoginError, Listener, Session},
+    operations::Shared,
 };
 
 /// Who may ask for what.
@@ -65,11 +64,15 @@ impl Access {
         let (shared, session) = (&self.shared, Session::new(peer, self.listener.clone(), None));
         let is_look = method.is_safe();
         if self.listener.protocol.has_sasl() {
-            self.login.authenticate(&shared.authenticator, &session, headers, is_look).await.map_err(login_failed)?;
+            self.login
+                .authenticate(&shared.endpoints.authenticator, &session, headers, is_look)
+                .await
+                .map_err(login_failed)?;
         } else if is_look {
             return Ok(());
         } else if !peer.ip().to_canonical().is_loopback()
             || shared
+                .endpoints
                 .listeners
                 .iter()
                 .any(|listener| shared.config.requires_authentication(&listener.name, listener.protocol))

@@ -10,11 +10,11 @@ use tracing::warn;
 
 use super::{access::Access, router};
 use crate::{
-    context::Shared,
     net::{
         admission::{HTTP_CONNECTIONS, Places},
         http1,
     },
+    operations::Shared,
 };
 
 /// Of these one address may have so many, so that it does not keep out who looks after the process.
@@ -49,12 +49,12 @@ pub(crate) async fn run(socket: TcpListener, shared: Arc<Shared>) {
 }
 
 async fn serve(stream: TcpStream, peer: SocketAddr, router: Router, shared: &Shared) {
-    let Some(tls) = shared.tls.of_http().filter(|_| shared.config.http_security_protocol.has_tls()) else {
+    let Some(tls) = shared.endpoints.tls.of_http().filter(|_| shared.config.http_security_protocol.has_tls()) else {
         return http1::serve(stream, router, &shared.shutdown).await;
     };
     match Box::pin(tls.accept(stream, false)).await {
         Ok((stream, _)) => http1::serve(stream, router, &shared.shutdown).await,
-        Err(reason) if shared.log_limit.allows(peer.ip()) => {
+        Err(reason) if shared.limits.log_limit.allows(peer.ip()) => {
             warn!(%peer, reason, "closing HTTP connection (logged at most once per minute per client address)");
         }
         Err(_) => {}

@@ -10,7 +10,7 @@ use axum::{
 use serde::{Deserialize, Serialize};
 use store::Lag;
 
-use crate::context::Shared;
+use crate::operations::Shared;
 
 /// A group whose committed offset is past the end of the log.
 #[derive(Serialize)]

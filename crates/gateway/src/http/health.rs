@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::{Json, extract::State, http::StatusCode};
 use serde::Serialize;
 
-use crate::context::Shared;
+use crate::operations::Shared;
 
 #[derive(Serialize)]
 pub(super) struct Health {

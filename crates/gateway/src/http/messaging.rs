@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use store::{Lag, NewOffset, OffsetCommit, PartitionKey, Registration, StoreError, Topic};
 
 use super::access::refuse;
-use crate::context::Shared;
+use crate::operations::Shared;
 
 const TRANSPORT: &str = "pgqueue";
 const PROPOSALS: &str = "MetadataChangeProposal_v1";

@@ -8,7 +8,7 @@ use axum::{
     response::IntoResponse,
 };
 
-use crate::{context::Shared, metrics};
+use crate::{metrics, operations::Shared};
 
 /// What Postgres has told is up to ten seconds old, or more where it takes long to tell.
 pub(super) async fn metrics(State(shared): State<Arc<Shared>>) -> impl IntoResponse {

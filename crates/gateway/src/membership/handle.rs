@@ -6,7 +6,7 @@ use uuid::Uuid;
 use wire::ErrorCode;
 
 use super::tenure::{OwnedSlots, Tenure};
-use crate::{config::ServerConfig, session::Listener};
+use crate::{authentication::Listener, config::ServerConfig};
 
 /// This gateway among all gateways of the tables.
 pub(crate) struct Membership {

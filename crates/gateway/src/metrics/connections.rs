@@ -3,7 +3,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use crate::session::Session;
+use crate::authentication::Session;
 
 /// Names of software that are told apart, in the whole life of the process: clients may call themselves anything.
 const MAX_SOFTWARE: usize = 30;
@@ -66,7 +66,7 @@ impl Drop for Open<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::session::Listener;
+    use crate::authentication::Listener;
 
     fn session(software: Option<&str>) -> Arc<Session> {
         let session = Session::new("192.0.2.1:1024".parse().unwrap(), Listener::example(), None);

@@ -16,7 +16,10 @@ use tokio::{
 use tracing::debug;
 
 use super::series::{GroupLag, PartitionEnds, bounded};
-use crate::{config::ServerConfig, coordinator::Coordinator, error::ApiError, leader::leader, net::shutdown::Shutdown};
+use crate::{
+    config::ServerConfig, coordinator::Coordinator, error::ApiError, membership::leader::leader,
+    runtime::shutdown::Shutdown,
+};
 
 /// From one reading to the next at the least.
 const INTERVAL: Duration = Duration::from_secs(10);

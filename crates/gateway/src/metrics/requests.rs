@@ -6,7 +6,7 @@ use std::{
 use wire::ErrorCode;
 
 use super::histogram::{Distribution, Histogram};
-use crate::api::Api;
+use crate::net::request::Api;
 
 /// Requests and their answers. Every counter that there can be is there from the start, so that a request costs a few
 /// additions and nobody waits.

@@ -10,7 +10,7 @@ use hyper_util::{
 };
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use super::shutdown::Shutdown;
+use crate::runtime::shutdown::Shutdown;
 
 /// The time within which a client must send the head of its next request.
 const HEAD_TIME: Duration = Duration::from_secs(30);

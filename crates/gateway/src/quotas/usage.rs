@@ -8,7 +8,7 @@ use kafka_protocol::messages::ApiKey;
 use wire::messages::ResponseKind;
 
 use super::rates::QuotaKind;
-use crate::api::{Api, Reply};
+use crate::net::request::{Api, Reply};
 
 /// What a request uses, counted while there are quotas.
 #[derive(Debug)]

@@ -16,11 +16,10 @@ use super::{
     routes,
 };
 use crate::{
-    authentication::{HttpLogin, HttpLoginError},
+    authentication::{HttpLogin, HttpLoginError, Listener, Session},
     config::{RegistrySecurity, SecurityProtocol},
-    context::Shared,
     net::{http1, keep_alive},
-    session::{Listener, Session},
+    operations::Shared,
 };
 
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
@@ -68,7 +67,7 @@ pub(crate) async fn run(socket: TcpListener, address: SocketAddr, security: Regi
 impl Server {
     fn admit(self: Arc<Self>, stream: TcpStream, peer: SocketAddr) {
         let shutdown = self.shared.shutdown.clone();
-        let admitted = match self.shared.admission.admit(peer.ip(), &self.listener.places, false) {
+        let admitted = match self.shared.limits.admission.admit(peer.ip(), &self.listener.places, false) {
             Ok(admitted) => admitted,
             Err(_) => {
                 return self.log_closing(peer, "half of --max-connections, or --max-connections-per-ip, is in use");
@@ -91,7 +90,9 @@ impl Server {
         if !protocol.has_tls() {
             return http1::serve(stream, self.router(Peer { address, certificate_user: None }), &shared.shutdown).await;
         }
-        let Some((tls, requests_certificate)) = shared.tls.of_listener(name, protocol.has_sasl()) else { return };
+        let Some((tls, requests_certificate)) = shared.endpoints.tls.of_listener(name, protocol.has_sasl()) else {
+            return;
+        };
         match tls.accept(stream, requests_certificate && self.uses_client_certificates).await {
             Ok((stream, certificate_user)) => {
                 http1::serve(stream, self.router(Peer { address, certificate_user }), &shared.shutdown).await;
@@ -112,7 +113,7 @@ impl Server {
         let result = timeout(REQUEST_TIME, self.handle(peer, request)).await.unwrap_or_else(timed_out);
         if let Err(error) = &result
             && error.code().status() == 500
-            && self.shared.log_limit.allows(address.ip())
+            && self.shared.limits.log_limit.allows(address.ip())
         {
             warn!(peer = %address, %error, "schema registry request failed (logged at most once per minute per client address)");
         }
@@ -127,7 +128,8 @@ impl Server {
         let session = Session::new(peer.address, self.listener.clone(), None);
         if self.listener.protocol.has_sasl() {
             let authenticated =
-                Box::pin(self.login.authenticate(&shared.authenticator, &session, &head.headers, is_read)).await;
+                Box::pin(self.login.authenticate(&shared.endpoints.authenticator, &session, &head.headers, is_read))
+                    .await;
             authenticated.map_err(|error| match error {
                 HttpLoginError::Unauthorized(message) => Code::Unauthorized.error(message),
                 HttpLoginError::Unavailable => Code::Unavailable.error(error.message()),
@@ -152,7 +154,7 @@ impl Server {
     }
 
     fn log_closing(&self, peer: SocketAddr, reason: &str) {
-        if self.shared.log_limit.allows(peer.ip()) {
+        if self.shared.limits.log_limit.allows(peer.ip()) {
             warn!(%peer, reason, "closing schema registry connection (logged at most once per minute per client address)");
         }
     }

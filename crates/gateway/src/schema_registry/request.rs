@@ -19,7 +19,7 @@ use tokio::{
 };
 
 use super::{query::Query, response::MEDIA_TYPES};
-use crate::{context::Shared, session::Session, untrusted_json};
+use crate::{authentication::Session, operations::Shared, parsing::untrusted_json};
 
 /// Allows for the escapes in a schema of the maximum size.
 const MAX_BODY_BYTES: usize = 5 << 20;

@@ -14,7 +14,7 @@ use super::{
     availability::Availability,
     session::{SharePartition, ShareSession},
 };
-use crate::session::Session;
+use crate::authentication::Session;
 
 /// Opens a session, and replaces the member's previous one.
 pub(crate) const INITIAL_EPOCH: i32 = 0;

@@ -16,9 +16,11 @@ use wire::messages::ShareFetchRequest;
 
 use super::{BATCH_OPTIMIZED, delivery::Delivery, start::start};
 use crate::{
-    api::share_request::{Failure, PendingAcknowledgements},
+    api::{
+        RequestContext,
+        share_request::{Failure, PendingAcknowledgements},
+    },
     config::ShareDeliveryConfig,
-    context::RequestContext,
     share_session::{Claim, POLL_INTERVAL, SharePartition, ShareSession},
 };
 

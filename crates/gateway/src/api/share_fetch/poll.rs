@@ -160,7 +160,7 @@ async fn attempt(
     deadline: Instant,
 ) -> bool {
     let (ctx, availability) = (acquirer.ctx, &acquirer.session.availability);
-    let memory = ctx.shared.budgets.answer(acquirer.max_bytes);
+    let memory = ctx.shared.limits.budgets.answer(acquirer.max_bytes);
     let memory = timeout_at(deadline.max(Instant::now() + MEMORY_WAIT), memory);
     let Some(Ok(space)) = ctx.disconnected.run_until_cancelled(memory).await else { return false };
     // Topics without a backlog go first, so that the others can use what they leave.

@@ -5,7 +5,10 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use store::{Offset, PartitionKey, SharePosition, StoreError, Topic, TopicRef};
 use wire::ErrorCode;
 
-use crate::{api::share_request::Failure, config::ShareOffsetReset, context::RequestContext};
+use crate::{
+    api::{RequestContext, share_request::Failure},
+    config::ShareOffsetReset,
+};
 
 /// Gives the group a position in the topic if it has none. The inner error says why it cannot have one.
 pub(super) async fn start(

@@ -13,10 +13,9 @@ use super::{
     failure::Failure,
 };
 use crate::{
-    acl::Operation,
+    acl::{Operation, Resolved},
+    api::RequestContext,
     config::ShareDeliveryConfig,
-    context::RequestContext,
-    resolve::Resolved,
     share_session::{SharePartition, ShareSession},
 };
 

@@ -5,7 +5,7 @@ use store::{AcknowledgeError, StoreError};
 use tracing::{debug, warn};
 use wire::ErrorCode;
 
-use crate::context::RequestContext;
+use crate::api::RequestContext;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::api) struct Failure {
@@ -31,7 +31,7 @@ impl Failure {
             error => ctx.store_code(error),
         };
         let (peer, api) = (ctx.session.peer, ctx.api.name);
-        if !error.is_retriable() && ctx.shared.log_limit.allows(peer.ip()) {
+        if !error.is_retriable() && ctx.shared.limits.log_limit.allows(peer.ip()) {
             warn!(%peer, api, code = code.name(), %error, "request failed");
         } else {
             debug!(%peer, api, code = code.name(), %error, "request failed");

@@ -11,7 +11,7 @@ use tokio::{sync::Mutex, task::spawn_blocking, time::timeout};
 use tracing::warn;
 
 use super::{signature::Key, token::Token};
-use crate::{config::OauthBearerConfig, https::https_client};
+use crate::{config::OauthBearerConfig, net::https::https_client};
 
 /// Kafka: `sasl.oauthbearer.jwks.endpoint.refresh.ms`.
 const READ_AGAIN: Duration = Duration::from_secs(3_600);

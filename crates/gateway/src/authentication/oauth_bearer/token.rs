@@ -54,7 +54,7 @@ pub(super) fn unverified_claims(text: &str) -> Result<Claims, &'static str> {
 }
 
 fn decode_json<T: DeserializeOwned>(part: &str) -> Option<T> {
-    crate::untrusted_json::from_slice(&decode_base64(part)?).ok()
+    crate::parsing::untrusted_json::from_slice(&decode_base64(part)?).ok()
 }
 
 /// Accepts both alphabets, padding and line breaks, as Kafka's validator does: Java's encoders produce all of them.

@@ -9,8 +9,8 @@ use base64::Engine;
 use uuid::Uuid;
 
 use crate::{
+    authentication::Session,
     config_resource::{CLIENT_PROPERTIES, ClientPattern, list},
-    session::Session,
 };
 
 /// Without a subscription (Kafka: `ClientMetricsConfigs.INTERVAL_MS_DEFAULT`).

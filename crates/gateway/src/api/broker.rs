@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use kafka_protocol::{messages::BrokerId, protocol::StrBytes};
 use store::Leadership;
 
-use crate::{config::HostPort, context::RequestContext};
+use crate::{api::RequestContext, config::HostPort};
 
 #[derive(Debug, Clone)]
 pub(crate) struct Broker {

@@ -4,7 +4,7 @@ use kafka_protocol::protocol::StrBytes;
 use store::StoreError;
 use wire::ErrorCode;
 
-use crate::context::RequestContext;
+use super::store_error_code;
 
 #[derive(Debug)]
 pub(crate) struct Refusal {
@@ -27,11 +27,11 @@ impl Refusal {
         Self::new(ErrorCode::InvalidRequest, message)
     }
 
-    pub(crate) fn from_store(ctx: &RequestContext, error: &StoreError) -> Self {
+    pub(crate) fn from_store(error: &StoreError, unavailable: ErrorCode) -> Self {
         // What the database's owner does not allow, as Kafka's `CreateTopicPolicy` would say it.
         let code = match error {
             StoreError::Refused(_) => ErrorCode::PolicyViolation,
-            _ => ctx.store_code(error),
+            _ => store_error_code(error, unavailable),
         };
         Self::new(code, error.to_string())
     }

@@ -6,10 +6,10 @@
 use tracing::info;
 use wire::ErrorCode;
 
+use super::shared::Shared;
 use crate::{
     config::{Addresses, ListenerConfig, ServerConfig},
-    context::Shared,
-    refusal::Refusal,
+    error::Refusal,
 };
 
 pub(super) const NAME: &str = "advertised.listeners";
@@ -23,12 +23,12 @@ pub(super) fn alter(shared: &Shared, value: &str, validate_only: bool) -> Result
     if validate_only {
         return Ok(());
     }
-    for (listener, ListenerConfig { advertised, .. }) in shared.listeners.iter().zip(listeners) {
+    for (listener, ListenerConfig { advertised, .. }) in shared.endpoints.listeners.iter().zip(listeners) {
         if let Some(address) = advertised {
             listener.advertise(address);
         }
     }
     info!(advertised = shared.advertised_listeners(), "changed the advertised listeners until the next restart");
-    shared.advertised_changed.notify_one();
+    shared.endpoints.advertised_changed.notify_one();
     Ok(())
 }

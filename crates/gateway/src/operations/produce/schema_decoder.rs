@@ -11,7 +11,7 @@ use store::{SchemaCheck, SchemaKey, SchemaRef, SubjectStrategy};
 use wire::batch::ProducedBatch;
 
 use super::{
-    MAX_RECORD_ERRORS,
+    failure::MAX_RECORD_ERRORS,
     schema_id::{Framing, Part, framing},
 };
 

@@ -39,7 +39,7 @@ use self::{
     requests::{End, Requests},
     state::{Connection, Pending},
 };
-use crate::{context::Shared, session::Session};
+use crate::{api::ApiSessions, authentication::Session, operations::Shared};
 
 /// Until a client of a listener with SASL has logged in.
 const LOGIN_TIME: Duration = Duration::from_secs(30);
@@ -50,11 +50,12 @@ pub(crate) async fn serve(
     output: impl AsyncWrite + Unpin,
     session: Session,
     shared: Arc<Shared>,
+    sessions: Arc<ApiSessions>,
 ) {
     let session = Arc::new(session);
     let _open = shared.metrics.connections.open(session.clone());
     let (stop, activity, mute) = (CancellationToken::new(), Activity::new(), Mute::default());
-    let connection = Connection { session, stop, activity, mute, shared: shared.clone() };
+    let connection = Connection { session, stop, activity, mute, shared: shared.clone(), sessions };
     let (queue, pending) = mpsc::channel(shared.config.limits.max_pipelined_requests as usize);
     let halves = async {
         tokio::join!(
@@ -71,13 +72,13 @@ pub(crate) async fn serve(
 }
 
 /// Runs after the connection's last request, so that its acknowledgements precede the release of its records.
-fn close_share_sessions(Connection { session, shared, .. }: &Connection) {
-    for share_session in shared.share_sessions.of_connection(session) {
-        let owned = Arc::clone(shared);
+fn close_share_sessions(Connection { session, shared, sessions, .. }: &Connection) {
+    for share_session in sessions.share.of_connection(session) {
+        let (sessions, shutdown) = (Arc::clone(sessions), shared.shutdown.clone());
         shared.shutdown.spawn(async move {
             tokio::select! {
-                () = owned.share_sessions.close(&share_session) => {}
-                () = owned.shutdown.aborted() => {}
+                () = sessions.share.close(&share_session) => {}
+                () = shutdown.aborted() => {}
             }
         });
     }
@@ -111,7 +112,7 @@ async fn no_login(session: &Session) {
 fn report(Connection { session, shared, .. }: &Connection, end: End) {
     let software = session.software().map(field::display);
     match end {
-        End::Refused(reason) if shared.log_limit.allows(session.peer.ip()) => {
+        End::Refused(reason) if shared.limits.log_limit.allows(session.peer.ip()) => {
             warn!(
                 peer = %session.peer, software, reason,
                 "closing connection (logged at most once per minute per client address)"

@@ -13,11 +13,13 @@ use tokio::{
 };
 use tracing::{debug, warn};
 
-use super::{connection, keep_alive};
+use super::connection;
 use crate::{
+    api::ApiSessions,
+    authentication::{Listener, Session},
     config::SecurityProtocol,
-    context::Shared,
-    session::{Listener, Session},
+    net::keep_alive,
+    operations::Shared,
 };
 
 /// Pause after a failed accept (no free file descriptor, mostly): long enough not to spin, short
@@ -41,8 +43,8 @@ pub(crate) fn listen(address: SocketAddr) -> io::Result<TcpListener> {
 
 /// Runs until the gateway drains. The socket closes with it, so that clients are refused at once
 /// and look for another broker.
-pub(crate) async fn run(socket: TcpListener, listener: Arc<Listener>, shared: Arc<Shared>) {
-    let mut accepting = Accepting { listener, shared, last_report: None, refused: 0 };
+pub(crate) async fn run(socket: TcpListener, listener: Arc<Listener>, shared: Arc<Shared>, sessions: Arc<ApiSessions>) {
+    let mut accepting = Accepting { listener, shared, sessions, last_report: None, refused: 0 };
     let shutdown = accepting.shared.shutdown.clone();
     loop {
         let accepted = tokio::select! {
@@ -64,6 +66,7 @@ pub(crate) async fn run(socket: TcpListener, listener: Arc<Listener>, shared: Ar
 struct Accepting {
     listener: Arc<Listener>,
     shared: Arc<Shared>,
+    sessions: Arc<ApiSessions>,
     last_report: Option<Instant>,
     /// Since the last report.
     refused: u64,
@@ -80,7 +83,7 @@ impl Accepting {
         // A listener of IPv6 has the clients of IPv4, too: they keep their address.
         let peer = SocketAddr::new(peer.ip().to_canonical(), peer.port());
         let asks = self.listener.protocol != SecurityProtocol::Plaintext;
-        let (admitted, newcomer) = match self.shared.admission.admit(peer.ip(), &self.listener.places, asks) {
+        let (admitted, newcomer) = match self.shared.limits.admission.admit(peer.ip(), &self.listener.places, asks) {
             Ok(admitted) => admitted,
             Err(limit) => return self.refuse(peer, limit),
         };
@@ -90,8 +93,9 @@ impl Accepting {
         }
         debug!(%peer, listener = self.listener.name, "connected");
         let (session, shared) = (Session::new(peer, self.listener.clone(), newcomer), self.shared.clone());
+        let sessions = self.sessions.clone();
         self.shared.shutdown.spawn(async move {
-            Box::pin(serve(stream, session, shared)).await;
+            Box::pin(serve(stream, session, shared, sessions)).await;
             drop(admitted);
             debug!(%peer, "disconnected");
         });
@@ -121,12 +125,12 @@ impl Accepting {
 }
 
 /// Makes the connection safe, where the listener does that, and serves the client.
-async fn serve(stream: TcpStream, session: Session, shared: Arc<Shared>) {
+async fn serve(stream: TcpStream, session: Session, shared: Arc<Shared>, sessions: Arc<ApiSessions>) {
     let protocol = session.listener.protocol;
-    let tls = shared.tls.of_listener(&session.listener.name, protocol.has_sasl());
+    let tls = shared.endpoints.tls.of_listener(&session.listener.name, protocol.has_sasl());
     let Some((tls, requests_certificate)) = tls.filter(|_| protocol.has_tls()) else {
         let (input, output) = stream.into_split();
-        return Box::pin(connection::serve(input, output, session, shared)).await;
+        return Box::pin(connection::serve(input, output, session, shared, sessions)).await;
     };
     // A handshake needs far more memory than the connection after it.
     let accepted = tokio::select! {
@@ -139,11 +143,11 @@ async fn serve(stream: TcpStream, session: Session, shared: Arc<Shared>) {
                 session.set_user_of_certificate(user);
             }
             let (input, output) = tokio::io::split(stream);
-            Box::pin(connection::serve(input, output, session, shared)).await;
+            Box::pin(connection::serve(input, output, session, shared, sessions)).await;
         }
         Err(reason) => {
             let peer = session.peer;
-            if shared.log_limit.allows(peer.ip()) {
+            if shared.limits.log_limit.allows(peer.ip()) {
                 warn!(
                     %peer, listener = session.listener.name, reason,
                     "closing connection (logged at most once per minute per client address)"

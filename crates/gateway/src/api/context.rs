@@ -2,85 +2,34 @@
 
 use std::sync::Arc;
 
-use registry::Registry;
-use store::{Store, StoreError, TopicRef};
+use store::{StoreError, TopicRef};
 use tokio_util::sync::CancellationToken;
-use wire::{ErrorCode, FrameLimits};
+use wire::ErrorCode;
 
 use crate::{
-    acl::{Authorizer, Client, Operation},
-    api::Api,
-    authentication::Authenticator,
-    config::ServerConfig,
-    coordinator::Coordinator,
+    acl::{Client, Operation, Resolved},
+    authentication::Session,
     error::{ApiError, store_error_code},
     fetch_session::FetchSessionCache,
-    membership::Membership,
-    metrics::Metrics,
-    net::{
-        admission::Admission,
-        budget::{AnswerMemory, Budgets},
-        log_limit::LogLimit,
-        shutdown::Shutdown,
-        tls::TlsByListener,
-    },
-    quotas::Quotas,
-    readiness::Readiness,
-    resolve::{Resolved, Resolver},
-    session::{Listener, Session},
+    net::{budget::AnswerMemory, request::Api},
+    operations::{Caller, Shared},
     share_session::ShareSessions,
 };
 
-/// What all requests share.
+/// The fetch and share sessions of all Kafka connections.
 #[derive(Debug)]
-pub(crate) struct Shared {
-    /// What is served.
-    pub(crate) apis: &'static [Api],
-    pub(crate) config: ServerConfig,
-    pub(crate) store: Store,
-    pub(crate) shutdown: Shutdown,
-    pub(crate) readiness: Readiness,
-    pub(crate) frame_limits: FrameLimits,
-    pub(crate) budgets: Budgets,
-    pub(crate) admission: Admission,
-    pub(crate) authenticator: Authenticator,
-    pub(crate) authorizer: Arc<Authorizer>,
-    /// At least one.
-    pub(crate) listeners: Vec<Arc<Listener>>,
-    pub(crate) advertised_changed: tokio::sync::Notify,
-    pub(crate) tls: TlsByListener,
-    pub(crate) log_limit: LogLimit,
-    pub(crate) resolver: Resolver,
-    pub(crate) fetch_sessions: FetchSessionCache,
-    pub(crate) share_sessions: ShareSessions,
-    pub(crate) membership: Arc<Membership>,
-    pub(crate) coordinator: Arc<Coordinator>,
-    pub(crate) metrics: Metrics,
-    pub(crate) quotas: Quotas,
-    pub(crate) registry: Registry,
+pub(crate) struct ApiSessions {
+    pub(crate) fetch: FetchSessionCache,
+    pub(crate) share: ShareSessions,
 }
 
-impl Shared {
-    /// As `advertised.listeners` has them.
-    pub(crate) fn advertised_listeners(&self) -> String {
-        self.listeners.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
-    }
-
-    /// The ID is cached, so it must not be read before `--cluster-id` has been stored.
-    pub(crate) async fn cluster_id(&self) -> Result<String, StoreError> {
-        if self.config.cluster_id.is_some() && !self.readiness.is_prepared() {
-            return Err(StoreError::SchemaNotReady("the gateway is still starting".to_owned()));
-        }
-        self.store.cluster.cluster_id().await
-    }
-
-    /// Why Kafka requests cannot be served now, in words.
-    pub(crate) fn why_not_ready(&self) -> Option<String> {
-        if self.shutdown.is_ending() {
-            return Some("shutting down".to_owned());
-        }
-        let leaders_unknown = || "waiting for the first heartbeat to determine the partition leaders".to_owned();
-        self.readiness.reason().or_else(|| self.store.cluster.leadership().is_none().then(leaders_unknown))
+impl ApiSessions {
+    pub(crate) fn new(Shared { config, store, .. }: &Shared) -> Arc<Self> {
+        let max_share_sessions = config.share_groups.group_share_max_share_sessions as usize;
+        Arc::new(Self {
+            fetch: FetchSessionCache::new(config.limits.max_incremental_fetch_session_cache_slots),
+            share: ShareSessions::new(store.clone(), config.node_id, max_share_sessions),
+        })
     }
 }
 
@@ -88,6 +37,7 @@ impl Shared {
 #[derive(Debug, Clone)]
 pub(crate) struct RequestContext {
     pub(crate) shared: Arc<Shared>,
+    pub(crate) sessions: Arc<ApiSessions>,
     pub(crate) session: Arc<Session>,
     pub(crate) api: &'static Api,
     /// Of this request's header: a client may send another one with each.
@@ -100,9 +50,14 @@ pub(crate) struct RequestContext {
 }
 
 impl RequestContext {
+    /// The principal on whose behalf operations run.
+    pub(crate) fn caller(&self) -> Caller<'_> {
+        Caller { shared: &self.shared, session: &self.session, api: self.api.name, unavailable: self.api.unavailable }
+    }
+
     /// To ask what the client may do.
     pub(crate) fn client(&self) -> Client<'_> {
-        Client { authorizer: &self.shared.authorizer, session: &self.session, api: self.api.name }
+        self.caller().client()
     }
 
     /// The topics, one for each asked for and in their order; see [`Resolver::resolve`].
@@ -129,7 +84,7 @@ impl RequestContext {
     pub(crate) fn fetch_max_bytes(&self) -> i32 {
         let limit = self.shared.config.limits.fetch_max_bytes;
         let client_id = self.client_id.as_deref().unwrap_or_default();
-        let window = self.shared.quotas.fetch_window(self.session.principal().name(), client_id);
+        let window = self.shared.limits.quotas.fetch_window(self.session.principal().name(), client_id);
         window.map_or(limit, |bytes| limit.min(bytes as i32))
     }
 

@@ -21,9 +21,10 @@ use wire::messages::{RequestKind, ResponseKind};
 
 use super::serve;
 use crate::{
+    api::{APIS, ApiSessions},
+    authentication::{Listener, Session},
     config::Config,
-    context::Shared,
-    session::{Listener, Session},
+    operations::Shared,
 };
 
 const SOON: Duration = Duration::from_millis(50);
@@ -31,7 +32,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 fn shared(listener: &Arc<Listener>) -> Arc<Shared> {
     let store = Store::connect(StoreConfig::new("postgres://nobody@127.0.0.1:1/nowhere")).unwrap();
-    Arc::new(crate::compose(Config::defaults().server, store, vec![listener.clone()], Default::default()))
+    Arc::new(Shared::new(Config::defaults().server, store, vec![listener.clone()], Default::default(), APIS))
 }
 
 /// The client's end of a connection that holds `capacity` bytes each way, and the task that serves it.
@@ -41,7 +42,8 @@ fn connect(capacity: usize) -> (DuplexStream, JoinHandle<()>) {
     let session = Session::new("192.0.2.1:1024".parse().unwrap(), listener, None);
     let (client, server) = tokio::io::duplex(capacity);
     let (input, output) = tokio::io::split(server);
-    (client, tokio::spawn(serve(input, output, session, shared)))
+    let sessions = ApiSessions::new(&shared);
+    (client, tokio::spawn(serve(input, output, session, shared, sessions)))
 }
 
 fn api_versions(correlation_id: i32) -> Bytes {
@@ -78,7 +80,8 @@ async fn the_future_of_a_connection_is_small() {
     let listener = Listener::example();
     let shared = shared(&listener);
     let session = Session::new("192.0.2.1:1024".parse().unwrap(), listener, None);
-    let bytes = size_of_val(&serve(tokio::io::empty(), tokio::io::sink(), session, shared));
+    let sessions = ApiSessions::new(&shared);
+    let bytes = size_of_val(&serve(tokio::io::empty(), tokio::io::sink(), session, shared, sessions));
     assert!(bytes <= 16 * 1024, "{bytes} bytes");
 }
 

@@ -7,7 +7,7 @@ use store::{SchemaCheck, SchemaKey, SchemaRef, StoreError, SubjectStrategy};
 use wire::batch::ProducedBatch;
 
 use super::{
-    MAX_RECORD_ERRORS,
+    failure::MAX_RECORD_ERRORS,
     schema_decoder::{Candidates, Decoder},
     schema_id::{Framing, Part, framing},
 };

@@ -12,7 +12,7 @@ use tracing::{info, warn};
 use crate::{
     config::{DeclaredTopic, DeclaredTopicsConfig},
     config_resource::topic as topic_config,
-    topic_creation,
+    operations::topic_creation,
 };
 
 /// A declaration that cannot be meant.

@@ -9,16 +9,17 @@ use tracing::Span;
 
 use super::{activity::Activity, mute::Mute};
 use crate::{
-    api::{Api, Reply},
-    context::Shared,
+    api::{Api, ApiSessions, Reply},
+    authentication::Session,
     net::budget::{AnswerMemory, Arriving},
+    operations::Shared,
     quotas::Usage,
-    session::Session,
 };
 
 pub(super) struct Connection {
     pub(super) session: Arc<Session>,
     pub(super) shared: Arc<Shared>,
+    pub(super) sessions: Arc<ApiSessions>,
     /// Cancelled when no further request will be read. Handlers that wait watch it.
     pub(super) stop: CancellationToken,
     pub(super) activity: Activity,
@@ -30,7 +31,7 @@ impl Connection {
     /// more is read from it until then.
     pub(super) fn charge(&self, api: &Api, usage: &Usage, reply: &mut Reply) {
         let used = usage.amounts(api, reply);
-        let wait = self.shared.quotas.charge(self.session.principal().name(), &usage.client_id, &used);
+        let wait = self.shared.limits.quotas.charge(self.session.principal().name(), &usage.client_id, &used);
         if !wait.is_zero() {
             reply.tell_throttle_time(wait);
             self.mute.for_at_least(wait);

@@ -1,4 +1,4 @@
-//! Carrying out what a client changes: each resource by itself, as a whole or not at all.
+//! Describes and alters configurations. The changes to one resource are atomic.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -6,11 +6,11 @@ use store::{ConfigResource, StoreError, TopicRef};
 use tracing::info;
 use wire::{ErrorCode, TopicName};
 
-use super::{advertised, change::Changes, group, kind::Kind};
+use super::{advertised, caller::Caller};
 use crate::{
     acl::{Client, Operation, Resource},
-    context::RequestContext,
-    refusal::Refusal,
+    config_resource::{Changes, Kind, group},
+    error::Refusal,
 };
 
 /// One resource of a request.
@@ -24,7 +24,7 @@ pub(crate) struct Alteration<'r> {
 
 /// One answer for each, in their order. What is named twice is not changed at all.
 pub(crate) async fn alter(
-    ctx: &RequestContext,
+    caller: Caller<'_>,
     alterations: Vec<Alteration<'_>>,
     validate_only: bool,
 ) -> Vec<Result<(), Refusal>> {
@@ -36,11 +36,11 @@ pub(crate) async fn alter(
     for alteration in alterations {
         let (kind, name) = (alteration.resource_type, alteration.resource_name);
         let result = match named.get(&(kind, name)) {
-            Some(1) => alter_one(ctx, alteration, validate_only).await,
+            Some(1) => alter_one(caller, alteration, validate_only).await,
             _ => Err(Refusal::invalid_request("the resource appears more than once in the request")),
         };
         if result.is_ok() && !validate_only {
-            let (peer, principal) = (ctx.session.peer, ctx.session.principal());
+            let (peer, principal) = (caller.session.peer, caller.session.principal());
             info!(resource_type = kind, resource = name, %peer, %principal, "configuration changed");
         }
         results.push(result);
@@ -48,13 +48,13 @@ pub(crate) async fn alter(
     results
 }
 
-async fn alter_one(ctx: &RequestContext, alteration: Alteration<'_>, validate_only: bool) -> Result<(), Refusal> {
+async fn alter_one(caller: Caller<'_>, alteration: Alteration<'_>, validate_only: bool) -> Result<(), Refusal> {
     let Alteration { resource_type, resource_name: name, changes } = alteration;
     let changes = changes?;
-    authorize(ctx.client(), Operation::AlterConfigs, resource_type, name)?;
+    authorize(caller.client(), Operation::AlterConfigs, resource_type, name)?;
     let (kind, resource) = match resource_type {
-        Kind::TOPIC => return alter_topic(ctx, name, &changes, validate_only).await,
-        Kind::BROKER => (Kind::Broker, broker_resource(ctx, name)?),
+        Kind::TOPIC => return alter_topic(caller, name, &changes, validate_only).await,
+        Kind::BROKER => (Kind::Broker, broker_resource(caller, name)?),
         Kind::GROUP | Kind::CLIENT_METRICS if name.is_empty() => {
             return Err(Refusal::invalid_request("the resource name must not be empty"));
         }
@@ -67,17 +67,17 @@ async fn alter_one(ctx: &RequestContext, alteration: Alteration<'_>, validate_on
         }
     };
     if resource == ConfigResource::Broker
-        && ctx.shared.config.can_alter_advertised_listeners
+        && caller.shared.config.can_alter_advertised_listeners
         && let Some(value) = changes.only_value_of(advertised::NAME)
     {
-        return advertised::alter(&ctx.shared, value, validate_only);
+        return advertised::alter(caller.shared, value, validate_only);
     }
-    let catalog = &ctx.shared.store.catalog;
-    let from_store = |error: StoreError| Refusal::from_store(ctx, &error);
+    let catalog = &caller.shared.store.catalog;
+    let from_store = |error: StoreError| caller.refusal(&error);
     let apply = |present: &BTreeMap<String, String>| {
         let configs = changes.apply(kind, present)?;
         if kind == Kind::Group {
-            let checked = group::check_limits(present, &configs, &ctx.shared.config);
+            let checked = group::check_limits(present, &configs, &caller.shared.config);
             checked.map_err(|reason| Refusal::new(ErrorCode::InvalidConfig, reason))?;
         }
         Ok::<_, Refusal>(configs)
@@ -88,10 +88,10 @@ async fn alter_one(ctx: &RequestContext, alteration: Alteration<'_>, validate_on
     }
     catalog.alter_configs(resource, apply).await.map_err(from_store)??;
     if kind == Kind::Group {
-        ctx.shared.coordinator.invalidate_environment();
+        caller.shared.coordinator.invalidate_environment();
     }
     if kind == Kind::ClientMetrics {
-        ctx.shared.metrics.clients.refresh(catalog).await.map_err(from_store)?;
+        caller.shared.metrics.clients.refresh(catalog).await.map_err(from_store)?;
     }
     Ok(())
 }
@@ -115,7 +115,7 @@ pub(crate) fn authorize(
 
 /// As in Kafka, what is wrong with the configurations is told before that there is no such topic.
 async fn alter_topic(
-    ctx: &RequestContext,
+    caller: Caller<'_>,
     name: &str,
     changes: &Changes<'_>,
     validate_only: bool,
@@ -124,8 +124,8 @@ async fn alter_topic(
         return Err(Refusal::invalid_request("the topic name must not be empty; set topic defaults on the broker"));
     }
     TopicName::parse(name).map_err(|invalid| Refusal::new(ErrorCode::InvalidTopicException, invalid.to_string()))?;
-    let from_store = |error: StoreError| Refusal::from_store(ctx, &error);
-    let found = ctx.resolve(Operation::AlterConfigs, [TopicRef::Name(name)].into_iter()).await.map_err(from_store)?;
+    let from_store = |error: StoreError| caller.refusal(&error);
+    let found = caller.resolve(Operation::AlterConfigs, &[TopicRef::Name(name)]).await.map_err(from_store)?;
     let found = found.first().map_or(Err(ErrorCode::UnknownTopicOrPartition), |found| found.topic());
     let topic = match found {
         Ok(topic) => topic,
@@ -137,7 +137,7 @@ async fn alter_topic(
     if validate_only {
         return changes.apply(Kind::Topic, &topic.configs).map(drop);
     }
-    let altered = ctx.shared.store.catalog.alter_topic(name, |present| changes.apply(Kind::Topic, present)).await;
+    let altered = caller.shared.store.catalog.alter_topic(name, |present| changes.apply(Kind::Topic, present)).await;
     match altered.map_err(from_store)? {
         Some(altered) => altered.map(drop),
         None => {
@@ -151,8 +151,8 @@ async fn alter_topic(
 ///
 /// # Errors
 /// INVALID_REQUEST for another one, which its clients ask itself.
-pub(crate) fn broker_resource(ctx: &RequestContext, name: &str) -> Result<ConfigResource<'static>, Refusal> {
-    let own = ctx.shared.config.node_id;
+pub(crate) fn broker_resource(caller: Caller<'_>, name: &str) -> Result<ConfigResource<'static>, Refusal> {
+    let own = caller.shared.config.node_id;
     match name {
         "" => Ok(ConfigResource::BrokerDefault),
         name if name.parse() == Ok(own) => Ok(ConfigResource::Broker),

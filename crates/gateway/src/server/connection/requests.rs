@@ -21,8 +21,8 @@ use super::{
     state::{Connection, Pending},
 };
 use crate::{
-    api::{self, Api, Kind, Reply, api_versions},
-    context::RequestContext,
+    api::{self, Api, Kind, Reply, RequestContext, api_versions},
+    config::LimitsConfig,
     net::budget::{AnswerMemory, Arriving},
     quotas::Usage,
 };
@@ -35,6 +35,10 @@ const FIRST_BODY_BYTES: usize = 64 * 1024;
 
 /// Frames of clients that have not logged in: an ApiVersions request, or a token.
 const BEFORE_LOGIN: FrameLimits = FrameLimits { produce: 64 * 1024, other: 64 * 1024 };
+
+fn frame_limits(limits: &LimitsConfig) -> FrameLimits {
+    FrameLimits { produce: limits.max_request_bytes as usize, other: limits.max_other_request_bytes as usize }
+}
 
 /// Why no further request is read.
 pub(super) enum End {
@@ -86,7 +90,7 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
         mute.is_over().await;
         head[..4].copy_from_slice(&size);
         let is_known = !session.is_unauthenticated();
-        let limits = if is_known { shared.frame_limits } else { BEFORE_LOGIN };
+        let limits = if is_known { frame_limits(&shared.config.limits) } else { BEFORE_LOGIN };
         // Before more is waited for: a stranger may never send it.
         limits.check_size(size).map_err(|error| stranger(&head, &error))?;
         if session.login.expects_bare_token() {
@@ -110,9 +114,9 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
         }
         let is_produce = api.key == ApiKey::Produce as i16;
         let mut arriving = match is_known {
-            true if is_produce => shared.budgets.produce(),
-            true => shared.budgets.other(),
-            false => shared.budgets.stranger(),
+            true if is_produce => shared.limits.budgets.produce(),
+            true => shared.limits.budgets.other(),
+            false => shared.limits.budgets.stranger(),
         };
         let body = self.body(size, &mut arriving).await?;
         shared.metrics.requests.received(api, head.len() + size);
@@ -123,12 +127,12 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
     async fn bare_token(&mut self, size: usize) -> Result<Pending, End> {
         let Connection { session, shared, .. } = self.connection;
         let api = api::find(ApiKey::SaslAuthenticate as i16).ok_or(End::Gone)?;
-        let mut arriving = shared.budgets.stranger();
+        let mut arriving = shared.limits.budgets.stranger();
         let token = self.body(size, &mut arriving).await?;
         shared.metrics.requests.received(api, size_of::<u32>() + size);
         let (session, shared) = (Arc::clone(session), Arc::clone(shared));
         let reply = async move {
-            match shared.authenticator.answer(&session, &token).await {
+            match shared.endpoints.authenticator.answer(&session, &token).await {
                 Ok(answer) => Reply::Token(answer.token.into()),
                 Err(_) => Reply::Disconnect("authentication failed"),
             }
@@ -186,7 +190,7 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
         let correlation_id = header.correlation_id;
         let answer = AnswerMemory::default();
         let Connection { session, shared, .. } = self.connection;
-        let mut usage = (!shared.quotas.are_empty()).then(|| Usage::new(header.client_id.as_deref(), size));
+        let mut usage = (!shared.limits.quotas.are_empty()).then(|| Usage::new(header.client_id.as_deref(), size));
         let pending = |version, reply, usage, answer, span| Pending {
             api,
             version,
@@ -210,6 +214,7 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
         let span = span::begin(api, version, header.client_id.as_deref(), session, &request);
         let ctx = RequestContext {
             shared: shared.clone(),
+            sessions: self.connection.sessions.clone(),
             session: session.clone(),
             api,
             client_id: header.client_id,

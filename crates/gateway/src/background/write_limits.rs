@@ -8,7 +8,7 @@ use std::{
 use futures::future::BoxFuture;
 use store::{Reservation, WriteLimits};
 
-use crate::{background::until_the_end, context::Shared, freeze::FreezeDetector};
+use crate::{background::until_the_end, operations::Shared, runtime::freeze::FreezeDetector};
 
 struct GatewayLimits {
     /// Weak, because the gateway owns the store.
@@ -30,13 +30,13 @@ impl WriteLimits for GatewayLimits {
     }
 
     fn is_memory_low(&self) -> bool {
-        self.shared.upgrade().is_some_and(|shared| shared.budgets.batches.is_low())
+        self.shared.upgrade().is_some_and(|shared| shared.limits.budgets.batches.is_low())
     }
 
     fn reserve_for_commit(&self, bytes: usize) -> BoxFuture<'_, Reservation> {
         Box::pin(async move {
             let Some(shared) = self.shared.upgrade() else { return Box::new(()) as Reservation };
-            Box::new(shared.budgets.batches.reserve_for_commit(bytes).await)
+            Box::new(shared.limits.budgets.batches.reserve_for_commit(bytes).await)
         })
     }
 }

@@ -9,7 +9,7 @@ use wire::messages::RequestKind;
 
 use crate::{
     api::{Api, Reply, Subject},
-    session::Session,
+    authentication::Session,
 };
 
 pub(super) fn begin(

@@ -1,0 +1,113 @@
+//! The state that all ports of a gateway share.
+
+use std::sync::Arc;
+
+use registry::Registry;
+use store::{Store, StoreError};
+use tokio::sync::Notify;
+
+use crate::{
+    acl::{Authorizer, Resolver},
+    authentication::{Authenticator, Listener},
+    config::ServerConfig,
+    coordinator::Coordinator,
+    membership::Membership,
+    metrics::Metrics,
+    net::{admission::Admission, budget::Budgets, request::Api, tls::TlsByListener},
+    quotas::Quotas,
+    runtime::{log_limit::LogLimit, readiness::Readiness, shutdown::Shutdown},
+};
+
+#[derive(Debug)]
+pub(crate) struct Shared {
+    pub(crate) config: ServerConfig,
+    pub(crate) store: Store,
+    pub(crate) shutdown: Shutdown,
+    pub(crate) readiness: Readiness,
+    pub(crate) endpoints: Endpoints,
+    pub(crate) limits: Limits,
+    pub(crate) authorizer: Arc<Authorizer>,
+    pub(crate) resolver: Resolver,
+    pub(crate) membership: Arc<Membership>,
+    pub(crate) coordinator: Arc<Coordinator>,
+    pub(crate) metrics: Metrics,
+    pub(crate) registry: Registry,
+}
+
+/// How clients connect and authenticate.
+#[derive(Debug)]
+pub(crate) struct Endpoints {
+    /// The Kafka listeners; there is at least one.
+    pub(crate) listeners: Vec<Arc<Listener>>,
+    pub(crate) advertised_changed: Notify,
+    pub(crate) tls: TlsByListener,
+    pub(crate) authenticator: Authenticator,
+}
+
+/// Bounds on the connections, memory, throughput and log lines of clients.
+#[derive(Debug)]
+pub(crate) struct Limits {
+    pub(crate) admission: Admission,
+    pub(crate) budgets: Budgets,
+    pub(crate) quotas: Quotas,
+    pub(crate) log_limit: LogLimit,
+}
+
+impl Shared {
+    /// `apis` are the Kafka APIs for which to keep metrics.
+    pub(crate) fn new(
+        config: ServerConfig,
+        store: Store,
+        listeners: Vec<Arc<Listener>>,
+        tls: TlsByListener,
+        apis: &'static [Api],
+    ) -> Self {
+        let shutdown = Shutdown::default();
+        let membership = Membership::new(&config, store.cluster.clone(), &listeners);
+        let authorizer = Arc::new(Authorizer::new(&config.authorizer));
+        let coordinator =
+            Coordinator::new(&config, store.clone(), membership.clone(), authorizer.clone(), shutdown.clone());
+        let authenticator = Authenticator::new(&config, store.security.clone());
+        Self {
+            metrics: Metrics::new(apis, &config, store.clone(), coordinator.clone(), shutdown.clone()),
+            endpoints: Endpoints { listeners, advertised_changed: Notify::new(), tls, authenticator },
+            limits: Limits {
+                admission: Admission::new(&config.limits),
+                budgets: Budgets::new(&config.limits),
+                quotas: Quotas::default(),
+                log_limit: LogLimit::default(),
+            },
+            resolver: Resolver::new(store.clone()),
+            registry: Registry::new(store.registry.clone()),
+            readiness: Readiness::default(),
+            authorizer,
+            coordinator,
+            membership,
+            config,
+            store,
+            shutdown,
+        }
+    }
+
+    /// As `advertised.listeners` has them.
+    pub(crate) fn advertised_listeners(&self) -> String {
+        self.endpoints.listeners.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
+    }
+
+    /// The ID is cached, so it must not be read before `--cluster-id` has been stored.
+    pub(crate) async fn cluster_id(&self) -> Result<String, StoreError> {
+        if self.config.cluster_id.is_some() && !self.readiness.is_prepared() {
+            return Err(StoreError::SchemaNotReady("the gateway is still starting".to_owned()));
+        }
+        self.store.cluster.cluster_id().await
+    }
+
+    /// Why Kafka requests cannot be served now, in words.
+    pub(crate) fn why_not_ready(&self) -> Option<String> {
+        if self.shutdown.is_ending() {
+            return Some("shutting down".to_owned());
+        }
+        let leaders_unknown = || "waiting for the first heartbeat to determine the partition leaders".to_owned();
+        self.readiness.reason().or_else(|| self.store.cluster.leadership().is_none().then(leaders_unknown))
+    }
+}

@@ -1,0 +1,8 @@
+//! The process's lifecycle and scheduling: readiness, shutdown, periodic tasks and log rate limits.
+
+pub(crate) mod clock;
+pub(crate) mod freeze;
+pub(crate) mod log_limit;
+pub(crate) mod periodic;
+pub(crate) mod readiness;
+pub(crate) mod shutdown;
