@@ -56,7 +56,8 @@ pub(crate) async fn run(options: RedriveOptions) -> Result<(), Failure> {
     {
         return Err(Failure::failed(format!("topic {topic} does not exist")));
     }
-    let request = RedriveRequest { group, topic, limit: options.limit, is_dry_run: options.dry_run };
+    let request =
+        RedriveRequest { group, topic, limit: options.limit, is_dry_run: options.dry_run, only_source: false };
     let outcomes = store.redrive.run(request).await.map_err(|error| {
         Failure::failed(format!("cannot finish the redrive: {error}; run the command again to continue"))
     })?;

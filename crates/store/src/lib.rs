@@ -42,9 +42,9 @@ pub use conversion::Conversion;
 pub use database::{PoolUse, Tables};
 pub use error::{Backoff, StoreError};
 pub use groups::{
-    Committed, DeletedGroup, GroupRevision, GroupUpdate, GroupUse, Groups, Lag, LiveGroup, NewOffset, OffsetCommit,
-    OffsetQuery, PartitionHold, RegisteredConsumer, Registration, StoredGroup, StoredMembers, StoredOffset, StuckAhead,
-    UpdateConflict,
+    Committed, DeletedGroup, GroupEntry, GroupRevision, GroupUpdate, GroupUse, Groups, Lag, LiveGroup, NewOffset,
+    OffsetCommit, OffsetQuery, PartitionHold, RegisteredConsumer, Registration, StoredGroup, StoredMembers,
+    StoredOffset, StuckAhead, UpdateConflict,
 };
 pub use log::{
     ActiveProducer, Append, AppendError, AppendReply, Appended, Fetched, Isolation, Log, LogCounts, LogEnd,
@@ -53,9 +53,9 @@ pub use log::{
 pub use offset::{Offset, Seq};
 pub use partition::PartitionKey;
 pub use queue::{
-    AcknowledgeError, AcknowledgeType, Acknowledgements, AcquireRequest, AcquiredRun, Exchanged, PendingDeadLetters,
-    QueueDepth, QueueSweeper, Queues, Redrive, RedriveRequest, Redriven, ShareMember, SharePosition, StartOffset,
-    WakeUps,
+    AcknowledgeError, AcknowledgeType, Acknowledgements, AcquireRequest, AcquiredRun, DeadRecord, Exchanged,
+    PendingDeadLetters, QueueDepth, QueueSweeper, Queues, Redrive, RedriveRequest, Redriven, ShareMember,
+    SharePosition, StartOffset, WakeUps,
 };
 pub use record::{PayloadCompression, STORAGE_FORMAT, Schedule, Scheduling, StorageFormat};
 pub use recovery::Recovery;
@@ -68,7 +68,7 @@ pub use replicas::{ReplicaReads, ReplicaState, ReplicaStatus, Replicas};
 pub use retention::{Abandoned, ExpiredRecords, Removed, Retention};
 pub use schema::{
     Drift, DriftReport, MigrateReport, OldestSnapshot, PartitionInterval, PartitionManager, Schema, SchemaProfile,
-    SchemaStatus, TableUsage, TimeCoverage, TimePartitions, Usage,
+    SchemaStatus, ServerLoad, TableUsage, TimeCoverage, TimePartitions, Usage,
 };
 pub use security::{Acl, DelegationToken, ScramChange, ScramCredential, ScramLookup, Security};
 pub use store::Store;

@@ -49,8 +49,16 @@ impl Catalog {
     /// # Errors
     /// As every statement.
     pub async fn topic_sizes(&self) -> Result<Vec<TopicSize>, StoreError> {
+        self.sizes_of(None).await
+    }
+
+    /// The same for the topics with these IDs, or for all.
+    ///
+    /// # Errors
+    /// As every statement.
+    pub async fn sizes_of(&self, ids: Option<&[i64]>) -> Result<Vec<TopicSize>, StoreError> {
         let mut connection = self.db.acquire_for_reads().await?;
-        let rows = self.statements.topic_sizes().fetch_all(&mut *connection).await?;
+        let rows = self.statements.topic_sizes().bind(ids).fetch_all(&mut *connection).await?;
         rows.iter().map(TopicSize::read).collect()
     }
 }

@@ -4,7 +4,7 @@ WITH ends AS MATERIALIZED (
     SELECT t.id AS topic_id, p.id AS partition_id, e.next_seq, {kafka_log_records}(t.id, p.id) AS records
     FROM {topic} t CROSS JOIN LATERAL generate_series(0, t.partition_count - 1) AS p(id)
     CROSS JOIN LATERAL {kafka_log_end}(t.id, p.id) e
-    WHERE t.kafka_deleted_at IS NULL
+    WHERE t.kafka_deleted_at IS NULL AND ($1::bigint[] IS NULL OR t.id = ANY ($1))
 ), sizes AS (
     SELECT ends.topic_id, sum(ends.next_seq - 1)::bigint AS written, sum(ends.records)::bigint AS records,
         round(sum(ends.records * coalesce(newest.payload_bytes, 0)))::bigint AS payload_bytes,
@@ -25,7 +25,7 @@ WITH ends AS MATERIALIZED (
     GROUP BY ends.topic_id
 ), readers AS (
     SELECT topic_id, array_agg(DISTINCT consumer_group ORDER BY consumer_group) AS consumer_groups
-    FROM {consumer_offset} GROUP BY topic_id
+    FROM {consumer_offset} WHERE $1 IS NULL OR topic_id = ANY ($1) GROUP BY topic_id
 )
 SELECT t.topic_name, t.partition_count, t.retention_max_age_seconds, s.written, s.records, s.payload_bytes,
     s.oldest_seconds, coalesce(r.consumer_groups, '{}') AS consumer_groups

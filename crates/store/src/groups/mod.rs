@@ -1,6 +1,7 @@
 //! What consumer groups leave in the tables: committed offsets, the stored groups, leases on partitions
 //! and registrations.
 
+mod directory;
 mod handle;
 mod leases;
 mod members;
@@ -10,6 +11,7 @@ mod registrations;
 mod rows;
 mod statements;
 
+pub use directory::GroupEntry;
 pub use handle::Groups;
 pub use leases::PartitionHold;
 pub use members::{GroupRevision, GroupUpdate, StoredMembers, UpdateConflict};

@@ -28,7 +28,7 @@ pub struct DeletedGroup {
 const LEASES_AT_ONCE: i64 = 10_000;
 
 impl StoredGroup {
-    fn read(row: &PgRow) -> Result<StoredGroup, StoreError> {
+    pub(super) fn read(row: &PgRow) -> Result<StoredGroup, StoreError> {
         Ok(StoredGroup {
             group_id: original(row.try_get("group_id")?),
             generation: row.try_get("generation")?,

@@ -1,6 +1,7 @@
 //! The delivery state of share groups and SQL workers (docs/design/queues.md). Only SQL functions change it.
 
 mod dead_letters;
+mod dead_records;
 mod depths;
 mod handle;
 mod offsets;
@@ -11,6 +12,7 @@ mod sweep;
 mod wake_ups;
 
 pub use dead_letters::PendingDeadLetters;
+pub use dead_records::DeadRecord;
 pub use depths::QueueDepth;
 pub use handle::Queues;
 pub use offsets::StartOffset;

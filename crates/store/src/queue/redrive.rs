@@ -41,6 +41,8 @@ pub struct RedriveRequest<'a> {
     pub limit: Option<i64>,
     /// Counts the records without changing anything.
     pub is_dry_run: bool,
+    /// `topic` selects only its own queue, and not the queues that have it as their dead-letter topic.
+    pub only_source: bool,
 }
 
 /// The outcome for one group and source topic.
@@ -99,7 +101,9 @@ impl Redrive {
     pub async fn run(&self, request: RedriveRequest<'_>) -> Result<Vec<Redriven>, StoreError> {
         let mut remaining = request.limit.unwrap_or(i64::MAX);
         let mut outcomes = Vec::new();
-        for target in self.targets(request).await? {
+        let mut targets = self.targets(request).await?;
+        targets.retain(|target| !request.only_source || request.topic == Some(&target.topic));
+        for target in targets {
             let (requeued, republished, unrecoverable) = match request.is_dry_run {
                 true => self.preview(&target, remaining).await?,
                 false => self.apply(&target, remaining).await?,

@@ -16,7 +16,7 @@ fn call(arguments: &str) -> String {
 
 /// Returns the same rows as [`call`], and checks that a dry run predicts them.
 async fn redrive(queue: &DeadQueue, group: Option<&str>, topic: Option<&str>, limit: Option<i64>) -> Vec<String> {
-    let request = RedriveRequest { group, topic, limit, is_dry_run: false };
+    let request = RedriveRequest { group, topic, limit, ..RedriveRequest::default() };
     let predicted = queue.store.redrive.run(RedriveRequest { is_dry_run: true, ..request }).await.unwrap();
     let outcomes = queue.store.redrive.run(request).await.unwrap();
     assert_eq!(predicted, outcomes);
