@@ -5,10 +5,11 @@
 //! slots), [`Catalog`] (topics), [`Retention`] (what goes, and when), [`Transactions`] (of Kafka's producers),
 //! [`Conversion`] (stored records in another format), [`Recovery`] (restores and failovers),
 //! [`Queues`] (delivery state), [`RegistryTables`] (the schema registry), [`Replicas`] (read replicas),
-//! [`Security`] (passwords and ACLs) and [`Schema`] (tables and time
+//! [`Browser`] (record search), [`Security`] (passwords and ACLs) and [`Schema`] (tables and time
 //! partitions). Each owns its state
 //! and is the only one to touch it; they share the [`Database`](database::Database).
 
+mod browse;
 mod catalog;
 mod cluster;
 mod config;
@@ -31,6 +32,7 @@ mod security;
 mod store;
 mod transactions;
 
+pub use browse::{Browser, Direction, RecordFilter, Scan, ScanRange, ScanRequest, ScannedRecord};
 pub use catalog::{
     Catalog, ClientQuota, ConfigResource, ConfiguredResources, MAX_PARTITIONS, NewTopic, QuotaEntity, SchemaCheck,
     SubjectStrategy, Topic, TopicConfig, TopicRef, TopicSize, TopicSummary, retention_seconds,

@@ -9,6 +9,7 @@ use std::{
 use sqlx::{Postgres, pool::PoolConnection};
 
 use crate::{
+    browse::Browser,
     catalog::Catalog,
     cluster::{Cluster, StalledSessions},
     config::StoreConfig,
@@ -34,6 +35,7 @@ use crate::{
 #[derive(Clone)]
 pub struct Store {
     pub log: Log,
+    pub browser: Browser,
     pub groups: Groups,
     pub queues: Queues,
     pub queue_sweeper: QueueSweeper,
@@ -89,6 +91,7 @@ impl Store {
             redrive: Redrive::new(db.clone()),
             wake_ups: WakeUps::new(db.clone(), log.clone()),
             log,
+            browser: Browser::new(db.clone()),
             groups,
             queues: Queues::new(db.clone()),
             cluster,

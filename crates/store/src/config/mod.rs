@@ -42,6 +42,11 @@ pub struct StoreConfig {
     #[arg(long, value_name = "URL", hide_env_values = true, help_heading = "PostgreSQL")]
     pub direct_database_url: Option<String>,
 
+    /// The maximum number of connections for [`Browser`](crate::Browser), in addition to `--db-max-connections`. They
+    /// are opened on demand; 0 counts as 1.
+    #[arg(skip = 3_u32)]
+    pub browse_connections: u32,
+
     /// How long a topic is believed to be as it was last seen.
     #[arg(skip = Duration::from_secs(1))]
     pub catalog_ttl: Duration,

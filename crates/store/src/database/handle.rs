@@ -90,6 +90,11 @@ impl Database {
         self.inner.primary.acquire(|pools| &pools.lease).await
     }
 
+    /// A connection for a record scan, from a pool that serves nothing else.
+    pub(crate) async fn acquire_for_browsing(&self) -> Result<PoolConnection<Postgres>, StoreError> {
+        self.inner.primary.acquire(|pools| &pools.browsing).await
+    }
+
     pub(crate) fn is_replication_stalled(&self, period: Duration) -> bool {
         self.inner.primary.is_replication_stalled(period)
     }

@@ -29,6 +29,9 @@ pub(super) struct Pools {
     /// wait for another one until other gateways take this one for dead. It is kept: a server that is full
     /// might not give a second one. No other pool shuts its gate.
     pub(super) lease: Pool,
+    /// For record scans, in addition to `--db-max-connections`. Scans can be slow on a healthy server, so this pool
+    /// shares neither its gate nor its health checks.
+    pub(super) browsing: Pool,
     server: Server,
     watch: Arc<Watch>,
     acquire_timeout: Duration,
@@ -53,11 +56,14 @@ impl Pools {
             limit => limit,
         };
         let of_lease = Size { least: 0, most: 1, expires: false, statement_timeout };
+        let for_browsing = Size { least: 0, most: config.browse_connections.max(1), expires: true, statement_timeout };
+        let (browsing_watch, browsing_gate) = (Arc::new(Watch::new()), Arc::new(Mutex::new(Gate::new())));
         Ok(Pools {
             reads: pool(kept_for_reads, reads, statement_timeout),
             coordination: pool(kept_for_coordination, coordination, LONGEST_STATEMENT),
             appends: pool(0, writers, LONGEST_STATEMENT),
             lease: Pool::new(postgres, &sessions, of_lease, &watch, &lease_gate),
+            browsing: Pool::new(postgres, &sessions, for_browsing, &browsing_watch, &browsing_gate),
             server: server.clone(),
             watch: Arc::clone(&watch),
             acquire_timeout: postgres.acquire_timeout,
@@ -72,6 +78,9 @@ impl Pools {
         pool: &'p Pool,
     ) -> BoxFuture<'p, Result<PoolConnection<Postgres>, StoreError>> {
         async move {
+            if std::ptr::eq(pool, &self.browsing) {
+                return Err(self.browsing_error(error));
+            }
             if pool.is_stuck() {
                 tracing::warn!("PostgreSQL is not responding; closing all connections and reconnecting");
                 self.server.sockets().abort_all();
@@ -88,9 +97,19 @@ impl Pools {
         .boxed()
     }
 
+    /// A scan never closes the connections of other pools, and a full pool of scans is no sign of an outage.
+    fn browsing_error(&self, error: StoreError) -> StoreError {
+        if !self.browsing.is_full() {
+            return error;
+        }
+        self.browsing.open_gate();
+        let reason = "all connections for browsing records are in use; retry when another search has ended";
+        StoreError::Unavailable(reason.to_owned())
+    }
+
     /// Closes a connection that is not in use, unless it is the last of its pool. `false`: there is none.
     async fn give_one_back(&self) -> bool {
-        for pool in [&self.reads, &self.coordination] {
+        for pool in [&self.browsing, &self.reads, &self.coordination] {
             if pool.close_idle().await {
                 return true;
             }
@@ -128,8 +147,8 @@ impl Pools {
         }
     }
 
-    fn each(&self) -> [&Pool; 4] {
-        [&self.reads, &self.coordination, &self.appends, &self.lease]
+    fn each(&self) -> [&Pool; 5] {
+        [&self.reads, &self.coordination, &self.appends, &self.lease, &self.browsing]
     }
 }
 

@@ -2,6 +2,11 @@ use sqlx::postgres::PgDatabaseError;
 
 use super::{sqlstate, store_error::StoreError};
 
+/// Whether `statement_timeout` or a cancel request ended the statement.
+pub(crate) fn is_query_canceled(error: &sqlx::Error) -> bool {
+    error.as_database_error().and_then(|error| error.code()).is_some_and(|code| code == "57014")
+}
+
 impl From<sqlx::Error> for StoreError {
     fn from(error: sqlx::Error) -> StoreError {
         match &error {

@@ -43,22 +43,26 @@ impl<'r> Segment<'r> {
         Ok(Self::new(last_seq.plus(-last_delta), batch))
     }
 
+    /// The timestamp of one of its records, in milliseconds.
+    pub(crate) fn timestamp(&self, record: &Record<'_>) -> i64 {
+        let header = self.batch.header();
+        match header.timestamp_type() {
+            TimestampType::CreateTime => header.base_timestamp.wrapping_add(record.timestamp_delta),
+            TimestampType::LogAppendTime => header.max_timestamp,
+        }
+    }
+
     /// Of each record, in milliseconds.
     ///
     /// # Errors
     /// [`StoreError::Corrupt`] where records cannot be read.
     pub(crate) fn timestamps(&self) -> Result<Vec<(Seq, i64)>, StoreError> {
-        let header = self.batch.header();
         let corrupt = |error: BatchError| corrupt(self.last_seq, &error);
         let records = self.batch.decompress(i32::MAX as usize).map_err(corrupt)?;
-        let timestamp = |record: &Record<'_>| match header.timestamp_type() {
-            TimestampType::CreateTime => header.base_timestamp.wrapping_add(record.timestamp_delta),
-            TimestampType::LogAppendTime => header.max_timestamp,
-        };
         Records::new(&records)
             .map(|record| record.map_err(corrupt))
             .map(|record| {
-                record.map(|record| (self.first_seq.plus(i64::from(record.offset_delta)), timestamp(&record)))
+                record.map(|record| (self.first_seq.plus(i64::from(record.offset_delta)), self.timestamp(&record)))
             })
             .collect()
     }

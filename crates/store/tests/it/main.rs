@@ -5,6 +5,7 @@
 
 mod append;
 mod backdated_rows;
+mod browse;
 mod catalog;
 mod compaction;
 mod configs;

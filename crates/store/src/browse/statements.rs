@@ -1,0 +1,144 @@
+//! The SQL of a scan. Its text depends on the direction and on the kinds of conditions, never on their values.
+
+use std::sync::Arc;
+
+use base64::{Engine, engine::general_purpose::STANDARD};
+use serde_json::{Value, json};
+
+use super::{filter::RecordFilter, range::Direction};
+use crate::{
+    database::{Encoding, Statement, Tables, fill, prepared},
+    record::{ENQUEUED_MS, FIRST_SEQ, HAS_RECORDS, RECORD_COLUMNS},
+};
+
+const IS_BATCH: &str = "m.kafka_flags & 16 <> 0";
+const IS_ABORTED: &str = "m.kafka_flags & 48 = 48";
+
+/// The `baseTimestamp` field of a batch with CreateTime. The row itself has only the highest timestamp.
+const BASE_TIMESTAMP: &str = "CASE WHEN m.kafka_flags & 24 = 16 THEN substring(m.payload FROM 28 FOR 8) END";
+
+/// Flag 4 means that the key is in `kafka_key`, and flag 1 that it is null.
+const KEY_MATCHES: &str = "CASE WHEN m.kafka_flags & 5 <> 0 \
+    THEN m.kafka_flags & 1 = 0 AND coalesce(m.kafka_key, '') = $7 ELSE {text_key_matches} END";
+const TEXT_KEY_MATCHES: &str = "m.routing_key = $6";
+/// For a key that PostgreSQL might be unable to convert to the database encoding.
+const CONVERTED_KEY_MATCHES: &str = "convert_to(m.routing_key, 'UTF8') = $7";
+
+/// `?` finds the members of an object, which SQL writers may store in place of the array.
+const HEADER_MATCHES: &str = "(m.headers @> ANY ($8) OR m.headers ? $9)";
+const HAS_HEADERS: &str = "m.headers IS NOT NULL";
+
+const VALUE_MATCHES: &str = "(m.payload_compression <> 0 OR position($10 IN m.payload) > 0)";
+
+pub(super) struct ScanStatements {
+    locate_windows: Arc<str>,
+    list_candidates: Arc<str>,
+    load_rows: Arc<str>,
+    filter: SqlFilter,
+}
+
+impl ScanStatements {
+    pub(super) fn new(tables: &Tables, direction: Direction, filter: &RecordFilter, encoding: Encoding) -> Self {
+        let needs_base_timestamp = direction == Direction::Forward && filter.is_empty();
+        let filter = SqlFilter::new(filter, encoding);
+        let (order, further, range_end, window_last) = match direction {
+            Direction::Forward => ("ASC", "greatest", "r.last_seq", "w.window_end"),
+            Direction::Backward => ("DESC", "least", "r.first_seq", "r.last_seq"),
+        };
+        let fragments = [
+            ("order", order),
+            ("further", further),
+            ("range_end", range_end),
+            ("window_last", window_last),
+            ("base_timestamp", if needs_base_timestamp { BASE_TIMESTAMP } else { "NULL::bytea" }),
+            ("may_match", &filter.condition),
+            ("is_batch", IS_BATCH),
+            ("is_aborted", IS_ABORTED),
+            ("enqueued_ms", ENQUEUED_MS),
+            ("first_seq", FIRST_SEQ),
+            ("has_records", HAS_RECORDS),
+            ("record_columns", RECORD_COLUMNS),
+        ];
+        let text = |sql| fill(sql, tables, &fragments).into();
+        ScanStatements {
+            locate_windows: text(include_str!("locate_windows.sql")),
+            list_candidates: text(include_str!("list_candidates.sql")),
+            load_rows: text(include_str!("load_rows.sql")),
+            filter,
+        }
+    }
+
+    pub(super) fn locate_windows<'q>(&self) -> Statement<'q> {
+        prepared(&self.locate_windows)
+    }
+
+    /// `bind_windows` binds the parameters that precede those of the filter.
+    pub(super) fn list_candidates<'q>(
+        &self,
+        bind_windows: impl FnOnce(Statement<'q>) -> Statement<'q>,
+    ) -> Statement<'q> {
+        let SqlFilter { key_text, key, header_patterns, header_name, contains, .. } = &self.filter;
+        let statement = bind_windows(prepared(&self.list_candidates));
+        statement.bind(key_text).bind(key).bind(header_patterns).bind(header_name).bind(contains)
+    }
+
+    pub(super) fn load_rows<'q>(&self) -> Statement<'q> {
+        prepared(&self.load_rows)
+    }
+}
+
+/// A condition that holds for every row with a matching record and for few others, and its parameters.
+#[derive(Default)]
+struct SqlFilter {
+    condition: String,
+    key_text: Option<String>,
+    key: Option<Vec<u8>>,
+    header_patterns: Vec<Value>,
+    header_name: Option<String>,
+    contains: Option<Vec<u8>>,
+}
+
+impl SqlFilter {
+    fn new(filter: &RecordFilter, encoding: Encoding) -> SqlFilter {
+        let mut sql = SqlFilter { key: filter.key.clone(), contains: filter.contains.clone(), ..SqlFilter::default() };
+        let mut conditions = Vec::new();
+        if let Some(key) = &filter.key {
+            let text = std::str::from_utf8(key).ok().filter(|text| !text.contains('\0'));
+            sql.key_text = text.filter(|text| encoding.holds(text)).map(str::to_owned);
+            let needs_conversion = text.is_some() && sql.key_text.is_none();
+            let text_key_matches = if needs_conversion { CONVERTED_KEY_MATCHES } else { TEXT_KEY_MATCHES };
+            conditions.push(KEY_MATCHES.replace("{text_key_matches}", text_key_matches));
+        }
+        if let Some((name, value)) = &filter.header {
+            // The decoder derives the first two names from JSON that does not contain them.
+            if name.is_empty() || name == "headers" || !encoding.holds(name) {
+                conditions.push(HAS_HEADERS.to_owned());
+            } else {
+                sql.header_patterns = header_patterns(name, value.as_deref());
+                sql.header_name = Some(name.clone());
+                conditions.push(HEADER_MATCHES.to_owned());
+            }
+        }
+        if filter.contains.is_some() {
+            conditions.push(VALUE_MATCHES.to_owned());
+        }
+        sql.condition = if conditions.is_empty() {
+            "true".to_owned()
+        } else {
+            format!("{IS_BATCH} OR {}", conditions.join(" AND "))
+        };
+        sql
+    }
+}
+
+/// A header array with this header contains one of the returned values.
+fn header_patterns(name: &str, value: Option<&[u8]>) -> Vec<Value> {
+    let pattern = |mut entry: Value| {
+        if let Some(value) = value {
+            entry["v"] = STANDARD.encode(value).into();
+        }
+        json!([entry])
+    };
+    // The decoder also accepts an entry that is an array of the three fields.
+    vec![pattern(json!({ "key": name })), pattern(json!({ "kb": STANDARD.encode(name) })), json!([[]])]
+}
