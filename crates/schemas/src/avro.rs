@@ -4,25 +4,30 @@
 
 mod comments;
 mod compatibility;
+mod decode;
 mod defaults;
+mod encode;
 mod java_json;
 mod layout;
+mod logical;
 mod name;
 mod parse;
 mod payload;
 mod print;
+mod reader;
 mod strict;
 mod types;
 
 use self::{
     parse::Parser,
     print::Style,
-    types::{Kind, TypeId, Types},
+    types::{Kind, Primitive, TypeId, Types},
 };
 use crate::{
     error::{Incompatibility, InvalidPayload, InvalidSchema, TooComplex, abbreviate},
     limits::Budget,
     schema::Dependency,
+    transcode,
 };
 
 #[derive(Debug)]
@@ -78,6 +83,15 @@ impl AvroSchema {
         payload::validate(self, payload)
     }
 
+    pub(crate) fn decode(&self, payload: &[u8]) -> Result<String, InvalidPayload> {
+        decode::decode(self, payload).map_err(|error| error.into_invalid("decode the Avro data"))
+    }
+
+    pub(crate) fn encode(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
+        let payload = transcode::parse(json).and_then(|value| encode::encode(self, &value));
+        payload.map_err(|error| error.into_invalid("encode the value as Avro"))
+    }
+
     pub(crate) fn field_names(&self) -> Vec<String> {
         let Kind::Record(record) = &self.types[self.root].kind else { return Vec::new() };
         record.fields.items.iter().map(|field| field.name.to_string()).collect()
@@ -85,6 +99,11 @@ impl AvroSchema {
 
     pub(crate) fn record_name(&self, payload: &[u8]) -> Option<String> {
         Some(self.types[payload::top_level_type(self, payload)?].name()?.to_string())
+    }
+
+    /// Confluent's serializers write a top-level bytes value without its length.
+    fn is_raw_bytes(&self) -> bool {
+        matches!(self.types[self.root].kind, Kind::Primitive(Primitive::Bytes))
     }
 }
 

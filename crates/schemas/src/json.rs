@@ -29,6 +29,7 @@ use crate::{
     json_text::Json,
     limits::Budget,
     schema::Dependency,
+    transcode,
 };
 
 #[derive(Debug)]
@@ -90,6 +91,16 @@ impl JsonSchema {
     pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), InvalidPayload> {
         let validator = self.validator().map_err(|error| InvalidPayload(error.0.clone()))?;
         validator.validate(self.graph.root, payload::parse(payload)?, payload.len())
+    }
+
+    pub(crate) fn decode(&self, payload: &[u8]) -> Result<String, InvalidPayload> {
+        transcode::check_size(payload.len()).map_err(|error| error.into_invalid("decode the JSON data"))?;
+        payload::text(payload).map(str::to_owned)
+    }
+
+    pub(crate) fn encode(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
+        transcode::check_size(json.len()).map_err(|error| error.into_invalid("encode the value as JSON"))?;
+        self.validate(json.as_bytes()).map(|()| json.into())
     }
 
     pub(crate) fn field_names(&self) -> Vec<String> {

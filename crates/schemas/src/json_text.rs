@@ -22,8 +22,15 @@ pub(crate) enum Json {
 impl Json {
     pub(crate) fn parse(text: &str) -> Result<Self, InvalidSchema> {
         let raw = serde_json::from_str(text).map_err(invalid)?;
-        check_nesting(text)?;
+        if Extent::of(text).depth > MAX_NESTING {
+            return Err(InvalidSchema(format!("the schema is nested more than {MAX_NESTING} levels deep")));
+        }
         Self::from_raw(raw).map_err(invalid)
+    }
+
+    /// Recurses to any depth, so the caller must have checked the [`Extent`].
+    pub(crate) fn parse_unchecked(text: &str) -> serde_json::Result<Self> {
+        Self::from_raw(serde_json::from_str(text)?)
     }
 
     fn from_raw(raw: &RawValue) -> serde_json::Result<Self> {
@@ -102,22 +109,35 @@ fn invalid(error: serde_json::Error) -> InvalidSchema {
     InvalidSchema(format!("invalid JSON: {error}"))
 }
 
-fn check_nesting(text: &str) -> Result<(), InvalidSchema> {
-    let (mut depth, mut in_string, mut escaped) = (0usize, false, false);
-    for byte in text.bytes() {
-        match byte {
-            _ if escaped => escaped = false,
-            b'\\' => escaped = true,
-            b'"' => in_string = !in_string,
-            b'{' | b'[' if !in_string => depth += 1,
-            b'}' | b']' if !in_string => depth = depth.saturating_sub(1),
-            _ => {}
+/// The size of a document, measured without parsing it.
+pub(crate) struct Extent {
+    /// The deepest nesting of objects and arrays.
+    pub(crate) depth: usize,
+    /// An upper bound on the number of keys and values.
+    pub(crate) nodes: usize,
+}
+
+impl Extent {
+    pub(crate) fn of(text: &str) -> Self {
+        let mut extent = Self { depth: 0, nodes: 1 };
+        let (mut depth, mut in_string, mut escaped) = (0usize, false, false);
+        for byte in text.bytes() {
+            match byte {
+                _ if escaped => escaped = false,
+                b'\\' => escaped = true,
+                b'"' => in_string = !in_string,
+                _ if in_string => {}
+                b'{' | b'[' => {
+                    depth += 1;
+                    extent = Self { depth: extent.depth.max(depth), nodes: extent.nodes + 1 };
+                }
+                b'}' | b']' => depth = depth.saturating_sub(1),
+                b',' | b':' => extent.nodes += 1,
+                _ => {}
+            }
         }
-        if depth > MAX_NESTING {
-            return Err(InvalidSchema(format!("the schema is nested more than {MAX_NESTING} levels deep")));
-        }
+        extent
     }
-    Ok(())
 }
 
 struct Members<'a>(Vec<(String, &'a RawValue)>);

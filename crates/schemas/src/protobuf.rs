@@ -5,7 +5,9 @@
 
 mod builtin;
 mod compatibility;
+mod decode;
 mod descriptor;
+mod encode;
 mod imports;
 mod limits;
 mod literal;
@@ -20,6 +22,7 @@ mod strict;
 mod structure;
 mod types;
 mod validate;
+mod well_known;
 mod wire;
 
 use base64::{Engine, engine::general_purpose::STANDARD};
@@ -30,6 +33,7 @@ use crate::{
     error::{Incompatibility, InvalidPayload, InvalidSchema, TooComplex},
     limits::Budget,
     schema::Dependency,
+    transcode,
 };
 
 /// The file name in a serialized descriptor. Clients replace it with the reference name when they load an import.
@@ -121,6 +125,15 @@ impl ProtobufSchema {
 
     pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), InvalidPayload> {
         validate::validate(&self.types, payload)
+    }
+
+    pub(crate) fn decode(&self, payload: &[u8]) -> Result<String, InvalidPayload> {
+        decode::decode(&self.types, payload).map_err(|error| error.into_invalid("decode the Protobuf data"))
+    }
+
+    pub(crate) fn encode(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
+        let payload = transcode::parse(json).and_then(|value| encode::encode(&self.types, &value));
+        payload.map_err(|error| error.into_invalid("encode the value as Protobuf"))
     }
 
     pub(crate) fn field_names(&self) -> Vec<String> {

@@ -149,6 +149,24 @@ impl Schema {
         dispatch!(self, schema => schema.validate(payload))
     }
 
+    /// Converts the bytes that follow the schema ID to compact JSON text. For Protobuf, they start with the message
+    /// indexes. A JSON Schema payload is returned unchanged, even if it does not match the schema.
+    ///
+    /// # Errors
+    /// The bytes are malformed, or the value exceeds one of the [`limits`](crate::limits).
+    pub fn decode(&self, payload: &[u8]) -> Result<String, InvalidPayload> {
+        dispatch!(self, schema => schema.decode(payload))
+    }
+
+    /// Converts JSON text to the bytes that follow the schema ID. For Protobuf, the value is an instance of the first
+    /// message of the file. This is the inverse of [`decode`](Self::decode).
+    ///
+    /// # Errors
+    /// The text is not an instance of this schema, or the value exceeds one of the [`limits`](crate::limits).
+    pub fn encode(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
+        dispatch!(self, schema => schema.encode(json))
+    }
+
     /// The names of the top-level fields: of the Avro record, the top-level Protobuf messages or the JSON object.
     pub fn field_names(&self) -> Vec<String> {
         dispatch!(self, schema => schema.field_names())

@@ -25,6 +25,8 @@ pub(super) struct Type {
     pub(super) properties: Properties,
     /// Set if the properties describe a valid decimal logical type.
     pub(super) decimal: Option<Decimal>,
+    /// Whether the logical type is `uuid`, which applies only to strings and to fixed types of 16 bytes.
+    pub(super) is_uuid: bool,
 }
 
 #[derive(Debug)]
@@ -141,7 +143,10 @@ impl IndexMut<TypeId> for Types {
 impl Type {
     pub(super) fn new(kind: Kind, properties: Properties) -> Self {
         let decimal = Decimal::of(&kind, &properties);
-        Self { kind, named: None, properties, decimal }
+        let is_uuid = properties
+            .iter()
+            .any(|(key, value)| key == "logicalType" && matches!(value, Json::String(name) if name == "uuid"));
+        Self { kind, named: None, properties, decimal, is_uuid }
     }
 
     pub(super) fn name(&self) -> Option<&Name> {

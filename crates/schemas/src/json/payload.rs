@@ -2,7 +2,7 @@
 
 use std::{cell::Cell, fmt};
 
-use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
+use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 
 use crate::{
@@ -19,9 +19,17 @@ pub(super) fn parse(payload: &[u8]) -> Result<Value, InvalidPayload> {
     let mut deserializer = serde_json::Deserializer::from_slice(payload);
     let bytes = Cell::new(MAX_JSON_PAYLOAD_BYTES);
     let value = Allowance { levels: MAX_PAYLOAD_NESTING, bytes: &bytes }.deserialize(&mut deserializer);
-    value
-        .and_then(|value| deserializer.end().map(|()| value))
-        .map_err(|error| InvalidPayload(format!("invalid JSON: {error}")))
+    value.and_then(|value| deserializer.end().map(|()| value)).map_err(invalid)
+}
+
+/// Checks only the syntax, which serde_json does without recursion and without building the value.
+pub(super) fn text(payload: &[u8]) -> Result<&str, InvalidPayload> {
+    let text = str::from_utf8(payload).map_err(invalid)?;
+    serde_json::from_str(text).map(|IgnoredAny| text).map_err(invalid)
+}
+
+fn invalid(error: impl fmt::Display) -> InvalidPayload {
+    InvalidPayload(format!("invalid JSON: {error}"))
 }
 
 /// Reads a value within the remaining levels of nesting and bytes of memory.

@@ -244,7 +244,7 @@ impl Field {
     }
 }
 
-fn camel_case(name: &str, mut capitalize: bool) -> String {
+pub(super) fn camel_case(name: &str, mut capitalize: bool) -> String {
     let mut result = String::with_capacity(name.len());
     for character in name.chars() {
         if character != '_' {

@@ -1,10 +1,13 @@
 //! A flat table of the message types of a schema and its imports.
 
-use std::collections::HashMap;
+use std::{borrow::Cow, collections::HashMap};
+
+use prost::Message as _;
+use prost_types::FieldOptions;
 
 use super::{
-    descriptor::{self, File, Label, Scope, Type, qualify},
-    maps,
+    descriptor::{self, File, Label, Scope, Type, camel_case, qualify},
+    maps, options, well_known, wire,
 };
 
 #[derive(Debug, Default)]
@@ -13,8 +16,8 @@ pub(super) struct Types {
     /// The schema's own top-level messages, in order. Like all message IDs, these are indexes into `messages`.
     pub top_level: Box<[usize]>,
     pub messages: Vec<Message>,
-    /// Needed only during parsing.
     enums: Vec<Enum>,
+    /// Needed only during parsing.
     enum_ids: HashMap<String, usize>,
 }
 
@@ -46,10 +49,15 @@ pub(super) struct Field {
     pub is_extension: bool,
     /// Whether a zero value is distinct from no value.
     pub has_presence: bool,
+    /// Whether a serializer packs the values. A parser accepts both forms.
+    pub is_packed: bool,
+    /// The `json_name` option.
+    json_name: Option<Box<str>>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Enum {
+    pub full_name: Box<str>,
     numbers: HashMap<String, i32>,
     names: HashMap<i32, String>,
 }
@@ -91,7 +99,7 @@ impl Types {
             package: own.package.as_str().into(),
             top_level: ids.nested(&own.scope()),
             messages,
-            enums: enums().map(|(_, definition)| Enum::new(definition)).collect(),
+            enums: enums().map(|(scope, definition)| Enum::new(scope, definition)).collect(),
             enum_ids: ids.enums,
         }
     }
@@ -104,7 +112,18 @@ impl Types {
         self.enums.get(field.target.filter(|_| field.kind == Type::Enum)?)
     }
 
-    /// Keeps only the schema's own messages and the messages that their fields use.
+    /// The entry type of a map field, with its key and value fields.
+    pub(super) fn map_entry(&self, field: &Field) -> Option<(&Message, &Field, &Field)> {
+        let entry = &self.messages[field.message()?];
+        let [key, value] = &entry.fields[..] else { return None };
+        let is_map = entry.is_map_entry && field.is_repeated() && field.kind == Type::Message;
+        // An import can declare an entry type that no map could have.
+        let has_key_type = key.target.is_none() && !matches!(key.kind, Type::Float | Type::Double | Type::Bytes);
+        let is_valid = has_key_type && key.label == Label::Optional && value.label == Label::Optional;
+        (is_map && is_valid).then_some((entry, key, value))
+    }
+
+    /// Keeps only the schema's own messages and the types that their fields use. An `Any` can use every message.
     pub(super) fn into_reachable(mut self) -> Self {
         let mut order = Vec::new();
         let mut new_ids = vec![None; self.messages.len()];
@@ -115,17 +134,26 @@ impl Types {
             })
         };
         let top_level = self.top_level.iter().map(|&id| renumber(id, &mut order)).collect();
-        let mut messages = Vec::new();
+        let (mut messages, mut enums, mut new_enum_ids) = (Vec::new(), Vec::new(), HashMap::new());
         while let Some(&id) = order.get(messages.len()) {
             let mut message = std::mem::take(&mut self.messages[id]);
             message.nested.iter_mut().for_each(|id| *id = renumber(*id, &mut order));
             for field in &mut message.fields {
-                field.target = field.message().map(|id| renumber(id, &mut order));
+                field.target = field.target.map(|id| match field.kind {
+                    Type::Enum => *new_enum_ids.entry(id).or_insert_with(|| {
+                        enums.push(std::mem::take(&mut self.enums[id]));
+                        enums.len() - 1
+                    }),
+                    _ => renumber(id, &mut order),
+                });
+            }
+            if &*message.name == well_known::ANY {
+                (0..self.messages.len()).for_each(|id| _ = renumber(id, &mut order));
             }
             messages.push(message);
         }
         messages.shrink_to_fit();
-        Self { package: self.package, top_level, messages, ..Self::default() }
+        Self { package: self.package, top_level, messages, enums, ..Self::default() }
     }
 }
 
@@ -185,7 +213,22 @@ impl Field {
             oneof: field.declared_oneof(),
             is_extension: false,
             has_presence: !file.is_proto3() || field.oneof_index.is_some() || field.kind() == Type::Message,
+            is_packed: field.label() == Label::Repeated
+                && wire::is_numeric(field.kind())
+                && packed_option(field).unwrap_or(file.is_proto3()),
+            json_name: field.json_name.as_deref().map(Box::from),
         }
+    }
+
+    /// The key in JSON: the original name, or the full name in brackets for an extension.
+    pub(super) fn key(&self) -> Cow<'_, str> {
+        if self.is_extension { format!("[{}]", self.name).into() } else { Cow::Borrowed(&self.name) }
+    }
+
+    /// The other key that JSON input can use.
+    pub(super) fn json_name(&self) -> Option<String> {
+        let name = || self.json_name.as_deref().map_or_else(|| camel_case(&self.name, false), str::to_owned);
+        (!self.is_extension).then(name)
     }
 
     /// The ID of the type of a message, map or group field.
@@ -198,10 +241,18 @@ impl Field {
     }
 }
 
+/// The option is in its written form in a text, and encoded in a descriptor.
+fn packed_option(field: &descriptor::Field) -> Option<bool> {
+    let decoded = FieldOptions::decode(field.options.as_deref()?).ok()?;
+    let written = decoded.uninterpreted_option.iter().find(|entry| options::name(&entry.name) == "packed");
+    decoded.packed.or_else(|| written?.identifier_value().parse().ok())
+}
+
 impl Enum {
-    fn new(definition: &descriptor::Enum) -> Self {
+    fn new(scope: &str, definition: &descriptor::Enum) -> Self {
         let values = || definition.values.iter();
         Self {
+            full_name: qualify(scope, &definition.name).into(),
             numbers: values().map(|value| (value.name.clone(), value.number)).collect(),
             // The first of several aliases is the name of the number.
             names: values().rev().map(|value| (value.number, value.name.clone())).collect(),

@@ -16,10 +16,18 @@ pub(super) fn validate(types: &Types, payload: &[u8]) -> Result<(), InvalidPaylo
 }
 
 pub(super) fn record_name(types: &Types, payload: &[u8]) -> Option<String> {
-    let Target { message, alternative, body } = Target::find(types, payload).ok()?;
+    selected_message(types, payload).ok().map(|(message, _)| message.name.to_string())
+}
+
+/// The message type of a payload, and the bytes that follow its indexes.
+pub(super) fn selected_message<'a>(
+    types: &'a Types,
+    payload: &'a [u8],
+) -> Result<(&'a Message, &'a [u8]), InvalidPayload> {
+    let Target { message, alternative, body } = Target::find(types, payload)?;
     let alternative =
         alternative.filter(|other| check(types, message, body).is_err() && check(types, other, body).is_ok());
-    Some(alternative.unwrap_or(message).name.to_string())
+    Ok((alternative.unwrap_or(message), body))
 }
 
 /// The message type that a payload's indexes select.
@@ -116,7 +124,7 @@ fn check_message(
     }
 }
 
-fn check_value(field: &Field, value: Value<'_>) -> Result<(), String> {
+pub(super) fn check_value(field: &Field, value: Value<'_>) -> Result<(), String> {
     let expected = wire::wire_type(field.kind);
     match value {
         Value::Bytes(bytes) if field.kind == Type::String => {
