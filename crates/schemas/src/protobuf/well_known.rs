@@ -76,7 +76,7 @@ impl Time {
 
     pub(super) fn parse(self, text: &str) -> Option<(i64, i32)> {
         let parsed = match self {
-            // A year with a sign is out of range, and can be large enough to overflow the parser's arithmetic.
+            // prost-types accepts a year with a sign and any number of digits, but RFC 3339 does not.
             Self::Timestamp if text.starts_with(['+', '-']) => None,
             Self::Timestamp => text.parse().ok().map(|Timestamp { seconds, nanos }| (seconds, nanos)),
             Self::Duration => text.parse().ok().map(|Duration { seconds, nanos }| (seconds, nanos)),

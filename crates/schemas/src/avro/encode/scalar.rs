@@ -30,10 +30,16 @@ impl Encoder<'_> {
                 }
                 self.write_with_length(text.as_bytes())
             }
-            (Kind::Primitive(Primitive::Bytes), _) => self.write_with_length(&self.bytes_of(of, value)?),
+            (Kind::Primitive(Primitive::Bytes), _) => {
+                let bytes = self.bytes_of(of, value)?;
+                self.spend_on_decimal(of, &bytes).and_then(|()| self.write_with_length(&bytes))
+            }
             (Kind::Fixed(16), Json::String(text)) if of.is_uuid && !self.in_default => self.write(&parse_uuid(text)?),
             (Kind::Fixed(size), _) => {
                 let bytes = self.bytes_of(of, value)?;
+                if let Err(error) = self.spend_on_decimal(of, &bytes) {
+                    return Some(Err(error));
+                }
                 let padding = (*size as usize).checked_sub(bytes.len());
                 self.write_sign_extended(&bytes, padding.filter(|&count| count == 0 || self.decimal(of).is_some())?)
             }
@@ -55,6 +61,11 @@ impl Encoder<'_> {
 
     fn decimal(&self, of: &Type) -> Option<Decimal> {
         of.decimal.filter(|_| !self.in_default)
+    }
+
+    /// A text as short as `1e999` takes long to convert, and a union can convert it many times.
+    fn spend_on_decimal(&mut self, of: &Type, bytes: &[u8]) -> Result<()> {
+        Ok(self.budget.spend(self.decimal(of).map_or(0, |_| bytes.len()))?)
     }
 
     fn write_sign_extended(&mut self, bytes: &[u8], padding: usize) -> Result<()> {
