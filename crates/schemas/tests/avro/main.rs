@@ -9,6 +9,7 @@ mod payloads;
 mod properties;
 mod references;
 mod text;
+mod transcoding;
 
 use schemas::{Dependency, Format, Incompatibility, InvalidSchema, Schema, limits::Budget};
 

@@ -105,3 +105,16 @@ fn validation_agrees_with_the_encoder_and_decoder() {
         true
     });
 }
+
+#[test]
+fn decoded_data_can_be_encoded_again() {
+    for_all(|generator| {
+        let json = generator.schema();
+        let schema = parse(&json.to_string());
+        let payload = schema.encode(&schema.decode(&encode(generator, &json)).unwrap()).unwrap();
+        assert_eq!(schema.validate(&payload), Ok(()), "{json}");
+        // The first round trip can move a value to an earlier branch of its union.
+        assert_eq!(schema.encode(&schema.decode(&payload).unwrap()).unwrap(), payload, "{json}");
+        true
+    });
+}

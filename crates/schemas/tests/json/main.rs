@@ -10,4 +10,5 @@ mod parsing;
 mod references;
 mod soundness;
 mod support;
+mod transcoding;
 mod validation;

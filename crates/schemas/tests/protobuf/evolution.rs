@@ -1,4 +1,4 @@
-//! Checks the compatibility rules and payload validation against prost-reflect's codec.
+//! Checks the compatibility rules, payload validation and JSON conversion against prost-reflect's codec.
 
 use std::cell::Cell;
 
@@ -100,6 +100,22 @@ fn a_compatible_reader_decodes_the_writers_messages() {
 
 proptest! {
     #![proptest_config(config(60))]
+
+    #[test]
+    fn a_message_is_unchanged_by_a_round_trip_through_json(
+        schema in random_schema::schema(),
+        mut rng in Just(()).prop_perturb(|(), rng| rng),
+    ) {
+        let (parsed, descriptor) = (parse(&schema.text()), root(&schema.text()));
+        for _ in 0..5 {
+            let bytes = payload(&random_message(&descriptor, &mut rng).encode_to_vec());
+            let encoded = parsed.encode(&parsed.decode(&bytes)?)?;
+            parsed.validate(&encoded)?;
+            // prost-reflect omits the zero value of a map entry, so its own encoding is compared.
+            let rewritten = DynamicMessage::decode(descriptor.clone(), &encoded[1..])?.encode_to_vec();
+            prop_assert_eq!(payload(&rewritten), bytes);
+        }
+    }
 
     #[test]
     fn a_damaged_payload_is_valid_only_if_it_decodes(

@@ -9,3 +9,4 @@ mod payloads;
 mod printing;
 mod random_schema;
 mod support;
+mod transcoding;
