@@ -17,7 +17,7 @@ paths:
   /session:
     get:
       operationId: getSession
-      summary: Return the current user and the console's mode. Needs no authentication and no database.
+      summary: Return the current user and the console's mode. Needs no authentication.
       responses:
         "200": { description: The session., content: { application/json: { schema: { $ref: "#/components/schemas/Session" } } } }
         default: { $ref: "#/components/responses/Error" }
@@ -536,7 +536,7 @@ paths:
 
 components:
   securitySchemes:
-    session: { type: apiKey, in: cookie, name: pgqueue_console_PORT, description: PORT is the gateway's HTTP port. }
+    session: { type: apiKey, in: cookie, name: pgqueue_console_PORT, description: PORT is the port in the URL or 0. }
     basic: { type: http, scheme: basic }
     bearer: { type: http, scheme: bearer }
   parameters:
@@ -548,7 +548,7 @@ components:
     Error:
       description: |
         400 invalid request, 401 login required, 403 denied or read-only, 404 not found, 409 conflict, 413 too large,
-        429 too many searches, 503 PostgreSQL is unavailable (retry).
+        415 not JSON, 429 too many searches, 503 PostgreSQL is unavailable (retry).
       content: { application/json: { schema: { $ref: "#/components/schemas/Error" } } }
   schemas:
     Error:
@@ -585,7 +585,7 @@ components:
         cluster_id: { type: [string, "null"] }
         topics: { type: [integer, "null"] }
         partitions: { type: [integer, "null"] }
-        groups: { type: [integer, "null"] }
+        groups: { type: [integer, "null"], description: The number of groups that have offsets. }
         gateways:
           type: array
           items:
@@ -630,7 +630,7 @@ components:
               produced_records: { type: number, description: Per second. }
               produced_bytes: { type: number, description: Per second. }
               fetched_bytes: { type: number, description: Per second. }
-              lag_records: { type: [number, "null"], description: The sum over all groups. Null while no console was open. }
+              lag_records: { type: [number, "null"], description: The sum over all groups. Null if it is unknown. }
               lag_seconds: { type: [number, "null"], description: The maximum over all groups. }
     Finding:
       type: object
@@ -698,15 +698,18 @@ components:
         header_key: { type: string, description: The name of a header that the record must have. }
         header_value: { type: string, description: The whole value of that header. }
         contains: { type: string, description: A case-sensitive part of the value's bytes. }
-        full: { type: boolean, description: "Return whole payloads with `base64`. Otherwise `text` is limited to 2,000 characters." }
+        full: { type: boolean, description: "Return whole payloads with `base64`. Otherwise `text` is limited to 2,000 bytes and a record to 100 headers." }
     RecordPage:
       type: object
-      required: [records, cursor, scanned, remaining]
+      required: [records, cursor, scanned, remaining, skipped]
       properties:
         records: { type: array, items: { $ref: "#/components/schemas/Record" } }
         cursor: { type: [string, "null"], description: Null if the query is complete. }
         scanned: { $ref: "#/components/schemas/Int64", description: The number of offsets that this request covered. }
         remaining: { $ref: "#/components/schemas/Int64", description: The number of offsets that the cursor has left. }
+        skipped:
+          $ref: "#/components/schemas/Int64"
+          description: A tail without a filter returns only the newest `limit` records, and skips this many offsets.
     Record:
       type: object
       required: [partition, offset, timestamp, key, value, headers]

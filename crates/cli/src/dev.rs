@@ -9,7 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use gateway::Handle;
+use gateway::{Handle, config::ConsoleMode};
 use local_postgres::{Error, LocalPostgres, Settings};
 use tokio::runtime::Runtime;
 
@@ -26,6 +26,7 @@ pub(crate) fn run(runtime: &Runtime, options: DevOptions) -> Result<(), Failure>
     let mut config = options.config;
     config.store.postgres.database_url = Some(postgres.url());
     config.server.schema_registry.listens_by_default = true;
+    config.server.console.console.get_or_insert(ConsoleMode::On);
     let tables = format!("{}.{}", config.store.postgres.schema, config.store.postgres.table_prefix);
     let served = runtime.block_on(async {
         let started = async |handle: &Handle| {
@@ -93,10 +94,12 @@ pub(crate) fn write_url(path: &Path, url: &str) -> Result<(), Failure> {
 fn say_what_is_there(handle: &Handle, postgres: &LocalPostgres, is_new: bool) {
     let (kafka, http, dir) = (handle.kafka_addr(), handle.http_addr(), postgres.dir().display());
     let registry = handle.schema_registry_url().unwrap_or_else(|| "off".to_owned());
+    let console = handle.console_url().unwrap_or_else(|| "off".to_owned());
     let data = if is_new { "new" } else { "existing" };
     tell(&format!(
         "
 Kafka       {kafka}
+Console     {console}
 Schemas     {registry}
 Health      http://{http}/health/ready
 PostgreSQL  private server on port {port}

@@ -22,7 +22,7 @@ mod session;
 pub use self::scram_mechanism::{DEFAULT_ITERATIONS, ITERATIONS, ScramMechanism};
 pub(crate) use self::{
     authenticator::Authenticator,
-    http::{CHALLENGES as HTTP_CHALLENGES, HttpLogin, HttpLoginError},
+    http::{CHALLENGES as HTTP_CHALLENGES, Credentials, HttpLogin, HttpLoginError},
     identity::LoginError,
     login::Login,
     session::{Listener, Principal, Session},

@@ -1,6 +1,5 @@
 //! Tasks that run beside the requests, from the start until the gateway leaves the others or drains.
 
-pub mod declared_topics;
 mod for_all;
 mod ready;
 mod startup_settings;

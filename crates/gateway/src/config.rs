@@ -4,6 +4,7 @@
 //! [`Config::defaults`] and changes fields.
 
 mod authorizer;
+mod console;
 mod consumer_groups;
 mod contradiction;
 mod declared_topics;
@@ -35,6 +36,7 @@ use clap::Args;
 use store::StoreConfig;
 
 pub use authorizer::{Authorizer, AuthorizerConfig};
+pub use console::{ConsoleConfig, ConsoleMode};
 pub use consumer_groups::ConsumerGroupsConfig;
 pub(crate) use consumer_groups::GroupOverride;
 pub use contradiction::Contradiction;

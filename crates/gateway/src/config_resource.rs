@@ -20,7 +20,7 @@ pub(crate) use change::{Change, Changes, Operation};
 pub(crate) use client_pattern::{ClientPattern, PROPERTIES as CLIENT_PROPERTIES};
 pub(crate) use definition::list;
 pub(crate) use describe::{
-    BrokerConfigs, Entry, Synonym, broker_entries, client_metrics_entries, cluster_entries, group_entries,
+    BrokerConfigs, Entry, Source, Synonym, broker_entries, client_metrics_entries, cluster_entries, group_entries,
     topic_entries,
 };
 pub(crate) use kind::Kind;

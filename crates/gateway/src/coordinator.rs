@@ -24,6 +24,7 @@ mod consumer_protocol;
 mod environment;
 mod expire;
 mod handle;
+mod inspect;
 mod load;
 mod lock;
 mod members;
@@ -40,4 +41,7 @@ mod topic_snapshot;
 mod waiting;
 mod written;
 
-pub(crate) use self::handle::Coordinator;
+pub(crate) use self::{
+    handle::Coordinator,
+    inspect::{GroupView, MemberView},
+};

@@ -1,7 +1,8 @@
-//! The HTTP port: health, metrics, how far groups are, and DataHub's requests about consumers.
+//! The HTTP port: health, metrics, how far groups are, DataHub's requests about consumers, and the console.
 
 mod access;
 mod connections;
+mod console;
 mod groups;
 mod health;
 mod messaging;
@@ -16,7 +17,7 @@ use axum::{
 };
 
 use self::access::Access;
-pub(crate) use self::connections::run;
+pub(crate) use self::connections::{max_connections, run};
 use crate::operations::Shared;
 
 /// Whoever looks after the process may ask for its health; for the rest see [`Access`].
@@ -35,5 +36,6 @@ fn router(shared: Arc<Shared>, access: Access) -> Router {
         .route_layer(from_fn_with_state(Arc::new(access), access::check))
         .route("/health/live", get(health::live))
         .route("/health/ready", get(health::ready))
-        .with_state(shared)
+        .with_state(shared.clone())
+        .merge(console::router(shared))
 }

@@ -28,11 +28,11 @@ mod server;
 mod share_session;
 
 pub use authentication::{DEFAULT_ITERATIONS, ITERATIONS, ScramMechanism};
-pub use background::declared_topics;
 pub use config_resource::{TopicDefault, markdown_table as config_table};
 pub use metrics::markdown_table as metric_table;
 pub use net::https::{https_client, local_client};
 pub use net::tls::TlsError;
+pub use operations::{declared_topics, diagnostics};
 
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -106,11 +106,12 @@ impl Gateway {
     /// migrated.
     pub async fn start(config: Config) -> Result<Handle, StartError> {
         config.check()?;
-        let Config { store, mut server } = config;
+        let Config { mut store, mut server } = config;
+        store.browse_connections = server.console.connections();
         server.topics.declared.topics = declared_topics::read(&server.topics.declared)?;
-        let limits = &mut server.limits;
-        limits.max_connections =
-            open_files::kafka_connections(limits.max_connections, store.postgres.db_max_connections)?;
+        let browsing = if server.console.is_enabled() { store.browse_connections } else { 0 };
+        let (postgres, http) = (store.postgres.db_max_connections + browsing, http::max_connections(&server));
+        server.limits.max_connections = open_files::kafka_connections(server.limits.max_connections, postgres, http)?;
         let store = Store::connect(store).map_err(StartError::Database)?;
         let (mut sockets, mut listeners, mut kafka_addrs) = (Vec::new(), Vec::new(), Vec::new());
         for ListenerConfig { name, protocol, listen, advertised, max_connections } in server.listeners()? {
@@ -161,7 +162,11 @@ impl Gateway {
             warn!("{warning}");
         }
         info!(advertised = shared.advertised_listeners(), http = %http_addr, "serving");
-        Ok(Handle { shared, kafka_addrs, http_addr, registry, writers })
+        let handle = Handle { shared, kafka_addrs, http_addr, registry, writers };
+        if let Some(url) = handle.console_url() {
+            info!(url, requires_login = handle.shared.config.console_requires_login(), "console is enabled");
+        }
+        Ok(handle)
     }
 }
 
@@ -179,6 +184,13 @@ impl Handle {
     /// Where the HTTP port listens.
     pub fn http_addr(&self) -> SocketAddr {
         self.http_addr
+    }
+
+    /// The console's URL, if it is enabled.
+    pub fn console_url(&self) -> Option<String> {
+        let config = &self.shared.config;
+        let scheme = if config.http_security_protocol.has_tls() { "https" } else { "http" };
+        config.console.is_enabled().then(|| format!("{scheme}://{}/console/", self.http_addr))
     }
 
     /// The schema registry's URL, if it listens.

@@ -7,10 +7,29 @@ pub(crate) mod acls;
 mod advertised;
 mod caller;
 pub(crate) mod configs;
+pub mod declared_topics;
+pub(crate) mod decode;
+pub mod diagnostics;
+pub(crate) mod group_details;
 pub(crate) mod groups;
+mod listing;
+pub(crate) mod offsets;
 pub(crate) mod produce;
+pub(crate) mod progress;
+pub(crate) mod queues;
+pub(crate) mod records;
+mod schema_id;
+pub(crate) mod schemas;
 mod shared;
 pub(crate) mod topic_creation;
+pub(crate) mod topic_details;
 pub(crate) mod topics;
+pub(crate) mod transactions;
+pub(crate) mod users;
 
-pub(crate) use self::{caller::Caller, shared::Shared};
+pub(crate) use self::{
+    caller::Caller,
+    listing::{ListRequest, Listing},
+    schema_id::Part,
+    shared::Shared,
+};

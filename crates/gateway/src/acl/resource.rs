@@ -98,7 +98,7 @@ impl Resource<'_> {
     }
 
     /// As ACLs call its type.
-    pub(super) const fn kind(self) -> &'static str {
+    pub(crate) const fn kind(self) -> &'static str {
         match self {
             Self::Topic(_) => "TOPIC",
             Self::Group(_) => "GROUP",
@@ -109,7 +109,7 @@ impl Resource<'_> {
         }
     }
 
-    pub(super) const fn name(&self) -> &str {
+    pub(crate) const fn name(&self) -> &str {
         match self {
             Self::Cluster => CLUSTER_NAME,
             Self::Topic(name)
@@ -121,7 +121,7 @@ impl Resource<'_> {
     }
 
     /// What a client is told who may not.
-    pub(super) const fn refusal(self) -> ErrorCode {
+    pub(crate) const fn refusal(self) -> ErrorCode {
         match self {
             Self::Topic(_) => ErrorCode::TopicAuthorizationFailed,
             Self::Group(_) => ErrorCode::GroupAuthorizationFailed,

@@ -14,14 +14,13 @@ use kafka_protocol::{
     protocol::StrBytes,
 };
 use store::ScramChange;
-use tracing::info;
 use wire::ErrorCode;
 
 use crate::{
-    acl::{Operation, Resource},
     api::RequestContext,
     authentication::{ITERATIONS, ScramMechanism},
     error::{ApiError, Refusal},
+    operations::users::UserAdmin,
 };
 
 pub(super) async fn handle(
@@ -29,11 +28,7 @@ pub(super) async fn handle(
     _version: i16,
     request: &AlterUserScramCredentialsRequest,
 ) -> Result<AlterUserScramCredentialsResponse, ApiError> {
-    ctx.client().authorize(Operation::Alter, Resource::Cluster)?;
-    // With a password of its own making a role of the database could log in without being one.
-    if ctx.session.principal().role().is_some() {
-        return Err(ErrorCode::ClusterAuthorizationFailed.into());
-    }
+    let admin = UserAdmin::authorize(ctx.caller())?;
     let security = &ctx.shared.store.security;
     let there: BTreeSet<(String, i8)> = match request.deletions.is_empty() {
         true => BTreeSet::new(),
@@ -57,11 +52,7 @@ pub(super) async fn handle(
         results.insert(user, change);
     }
     let changes: Vec<ScramChange> = results.values().filter_map(|change| change.as_ref().ok().cloned()).collect();
-    security.change_scram_credentials(&changes).await?;
-    for ScramChange { user, mechanism, credential } in &changes {
-        let (peer, principal, is_set) = (ctx.session.peer, ctx.session.principal(), credential.is_some());
-        info!(target: "audit", user, mechanism, is_set, %peer, %principal, "SCRAM credential changed");
-    }
+    admin.apply(&changes).await?;
     let results = results.into_iter().map(|(user, change)| {
         let (code, message) = Refusal::told(change.map(drop));
         AlterUserScramCredentialsResult::default()

@@ -13,19 +13,13 @@ use kafka_protocol::{
 };
 use wire::ErrorCode;
 
-use crate::{
-    acl::{Operation, Resource},
-    api::RequestContext,
-    authentication::ScramMechanism,
-    error::ApiError,
-};
+use crate::{api::RequestContext, authentication::ScramMechanism, error::ApiError, operations::users};
 
 pub(super) async fn handle(
     ctx: &RequestContext,
     _version: i16,
     request: &DescribeUserScramCredentialsRequest,
 ) -> Result<DescribeUserScramCredentialsResponse, ApiError> {
-    ctx.client().authorize(Operation::Describe, Resource::Cluster)?;
     let asked = request.users.as_deref().filter(|users| !users.is_empty());
     let mut named: BTreeMap<String, usize> = BTreeMap::new();
     for user in asked.into_iter().flatten() {
@@ -33,7 +27,7 @@ pub(super) async fn handle(
     }
     let names: Option<Vec<&str>> = asked.map(|_| named.keys().map(String::as_str).collect());
     let mut found: BTreeMap<String, Vec<CredentialInfo>> = BTreeMap::new();
-    for (user, mechanism, iterations) in ctx.shared.store.security.scram_users(names.as_deref()).await? {
+    for (user, mechanism, iterations) in users::list(ctx.caller(), names.as_deref()).await? {
         let info = CredentialInfo::default()
             .with_mechanism(ScramMechanism::named(&mechanism) as i8)
             .with_iterations(i32::try_from(iterations).unwrap_or(i32::MAX));

@@ -164,7 +164,11 @@ async fn accept_topic(
         begins_at_zero: version >= ADDS_PARTITIONS,
     };
     for PartitionProduceData { index, records, .. } in data.partition_data {
-        partitions.push((index, append(ctx.caller(), topic, index, records.unwrap_or_default(), features).await));
+        let queued = match (topic.topic(), topic.partition(index)) {
+            (Ok(topic), Ok(key)) => append(ctx.caller(), topic, key, records.unwrap_or_default(), features).await,
+            (Err(code), _) | (_, Err(code)) => Err(code.into()),
+        };
+        partitions.push((index, queued));
     }
     AcceptedTopic { name: data.name, id: data.topic_id, partitions }
 }

@@ -15,9 +15,10 @@ use wire::ErrorCode;
 
 use super::transaction_code::transaction_code;
 use crate::{
-    acl::{Operation, Resolved, Resource},
+    acl::{Operation, Resolved},
     api::RequestContext,
     error::ApiError,
+    operations::transactions::authorize_abort,
 };
 
 pub(super) async fn handle(
@@ -25,9 +26,7 @@ pub(super) async fn handle(
     _version: i16,
     request: &WriteTxnMarkersRequest,
 ) -> Result<WriteTxnMarkersResponse, ApiError> {
-    if !ctx.client().is_allowed(Operation::Alter, Resource::Cluster) {
-        ctx.client().authorize(Operation::ClusterAction, Resource::Cluster)?;
-    }
+    authorize_abort(ctx.caller())?;
     let mut markers = Vec::with_capacity(request.markers.len());
     for marker in &request.markers {
         let topics = ctx

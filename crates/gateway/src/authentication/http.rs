@@ -11,7 +11,10 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 use ring::digest::{SHA256, digest};
 
 use super::{authenticator::Authenticator, identity::LoginError};
-use crate::{authentication::Session, config::Mechanism};
+use crate::{
+    authentication::{Principal, Session},
+    config::Mechanism,
+};
 
 /// The values of the `WWW-Authenticate` headers of a 401 response.
 pub(crate) const CHALLENGES: [&str; 2] =
@@ -23,7 +26,19 @@ const MAX_KNOWN: usize = 1_000;
 const KNOWN_FOR: Duration = Duration::from_secs(600);
 
 /// A mechanism and its SASL token.
-type Credentials = (Mechanism, Vec<u8>);
+#[derive(Clone)]
+pub(crate) struct Credentials(Mechanism, Vec<u8>);
+
+impl Credentials {
+    pub(crate) fn password(user: &[u8], password: &[u8]) -> Self {
+        Self(Mechanism::Plain, [b"\0", user, b"\0", password].concat())
+    }
+
+    /// `authorization` is the token with its scheme, `Bearer`.
+    pub(crate) fn bearer(authorization: &str) -> Self {
+        Self(Mechanism::OauthBearer, format!("n,,\x01auth={authorization}\x01\x01").into_bytes())
+    }
+}
 
 pub(crate) enum HttpLoginError {
     /// Status 401, with the reason.
@@ -44,7 +59,7 @@ impl HttpLoginError {
 #[derive(Default)]
 pub(crate) struct HttpLogin {
     /// The time of the last verification and the user, by the digest of the credentials.
-    known: Mutex<HashMap<Vec<u8>, (Instant, String)>>,
+    known: Mutex<HashMap<Vec<u8>, (Instant, Principal)>>,
 }
 
 impl HttpLogin {
@@ -58,12 +73,22 @@ impl HttpLogin {
         is_read: bool,
     ) -> Result<(), HttpLoginError> {
         let required = || HttpLoginError::Unauthorized("authentication required".to_owned());
-        let (mechanism, token) = credentials(headers).ok_or_else(required)?;
-        let shown = digest(&SHA256, &token).as_ref().to_vec();
+        self.verify(authenticator, session, &credentials(headers).ok_or_else(required)?, is_read).await
+    }
+
+    /// The same for credentials from elsewhere than the `Authorization` header.
+    pub(crate) async fn verify(
+        &self,
+        authenticator: &Authenticator,
+        session: &Session,
+        Credentials(mechanism, token): &Credentials,
+        is_read: bool,
+    ) -> Result<(), HttpLoginError> {
+        let shown = digest(&SHA256, token).as_ref().to_vec();
         let known = || self.known.lock().unwrap_or_else(PoisonError::into_inner);
-        match authenticator.take_once(session, mechanism, &token).await {
+        match authenticator.take_once(session, *mechanism, token).await {
             Ok(()) => {
-                let (mut known, user) = (known(), session.principal().name().to_owned());
+                let (mut known, user) = (known(), session.principal().clone());
                 if !known.contains_key(&shown) {
                     // The user's previous credentials may have been revoked.
                     known.retain(|_, (_, other)| *other != user);
@@ -81,7 +106,7 @@ impl HttpLogin {
             Err(_) => {
                 let recent = known().get(&shown).filter(|(at, _)| is_read && at.elapsed() < KNOWN_FOR).cloned();
                 let (_, user) = recent.ok_or(HttpLoginError::Unavailable)?;
-                session.set_user(user.into());
+                session.set_user(user);
                 Ok(())
             }
         }
@@ -92,11 +117,11 @@ fn credentials(headers: &HeaderMap) -> Option<Credentials> {
     let header = headers.get(AUTHORIZATION)?.to_str().ok()?;
     let (scheme, rest) = header.split_once(' ')?;
     if scheme.eq_ignore_ascii_case("bearer") {
-        return Some((Mechanism::OauthBearer, format!("n,,\x01auth={header}\x01\x01").into_bytes()));
+        return Some(Credentials::bearer(header));
     }
     let decoded = BASE64_STANDARD.decode(rest.trim()).ok().filter(|_| scheme.eq_ignore_ascii_case("basic"))?;
     let colon = decoded.iter().position(|byte| *byte == b':')?;
-    Some((Mechanism::Plain, [b"\0", &decoded[..colon], b"\0", &decoded[colon + 1..]].concat()))
+    Some(Credentials::password(&decoded[..colon], &decoded[colon + 1..]))
 }
 
 #[cfg(test)]
@@ -105,7 +130,10 @@ mod tests {
 
     #[test]
     fn passwords_and_tokens_in_headers() {
-        let of = |header: &str| credentials(&HeaderMap::from_iter([(AUTHORIZATION, header.parse().unwrap())]));
+        let of = |header: &str| {
+            credentials(&HeaderMap::from_iter([(AUTHORIZATION, header.parse().unwrap())]))
+                .map(|found| (found.0, found.1))
+        };
         // Kafka's clients send the same by SASL. A password may have a colon, a user may not.
         assert_eq!(of("Basic YWxpY2U6YTpi"), Some((Mechanism::Plain, b"\0alice\0a:b".to_vec())));
         assert_eq!(of("bearer a.b.c"), Some((Mechanism::OauthBearer, b"n,,\x01auth=bearer a.b.c\x01\x01".to_vec())));

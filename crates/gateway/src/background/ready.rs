@@ -7,8 +7,7 @@ use tracing::{info, warn};
 
 use super::startup_settings;
 use crate::{
-    background::declared_topics,
-    operations::Shared,
+    operations::{Shared, declared_topics},
     runtime::periodic::{Next, Periodic, always, never},
 };
 

@@ -3,10 +3,10 @@ use std::{collections::BTreeMap, net::SocketAddr};
 use clap::Args;
 
 use super::{
-    Addresses, AuthorizerConfig, ByListener, ClientAuth, ConsumerGroupsConfig, Contradiction, GroupsConfig, HostPort,
-    LimitsConfig, ListenAddress, ListenerConfig, ListenerSecurity, MaintenanceConfig, Mechanism, RegistrySecurity,
-    SaslConfig, SchemaRegistryConfig, SecurityProtocol, ShareGroupsConfig, TlsConfig, TopicsConfig, TransactionsConfig,
-    listeners::Listeners,
+    Addresses, Authorizer, AuthorizerConfig, ByListener, ClientAuth, ConsoleConfig, ConsumerGroupsConfig,
+    Contradiction, GroupsConfig, HostPort, LimitsConfig, ListenAddress, ListenerConfig, ListenerSecurity,
+    MaintenanceConfig, Mechanism, RegistrySecurity, SaslConfig, SchemaRegistryConfig, SecurityProtocol,
+    ShareGroupsConfig, TlsConfig, TopicsConfig, TransactionsConfig, listeners::Listeners,
 };
 
 /// Everything but the store: the ports, and what is served on them. Where Apache Kafka has an option too, its name
@@ -50,7 +50,7 @@ pub struct ServerConfig {
     pub listener_security: BTreeMap<String, ListenerSecurity>,
 
     // Not 8081, where clients expect a schema registry beside their Kafka.
-    /// Address of the HTTP server for health checks, metrics and consumer lag
+    /// Address of the HTTP server for health checks, metrics, consumer lag and the console
     #[arg(long, default_value = "127.0.0.1:9644", value_name = "HOST:PORT", value_parser = ListenAddress::parse_resolved)]
     pub http_listen: SocketAddr,
 
@@ -120,6 +120,9 @@ pub struct ServerConfig {
     pub schema_registry: SchemaRegistryConfig,
 
     #[command(flatten)]
+    pub console: ConsoleConfig,
+
+    #[command(flatten)]
     pub limits: LimitsConfig,
 
     #[command(flatten)]
@@ -144,6 +147,33 @@ impl ServerConfig {
         protocol.has_sasl() || protocol.has_tls() && self.tls_of(listener).ssl_client_auth == ClientAuth::Required
     }
 
+    /// Whether the gateway has authentication on any port, or ACLs.
+    pub(crate) fn console_requires_login(&self) -> bool {
+        let listeners = self.listeners().unwrap_or_default();
+        self.authorizer.authorizer == Authorizer::Standard
+            || self.http_security_protocol.has_sasl()
+            || self.schema_registry.schema_registry_security_protocol.is_some_and(SecurityProtocol::has_sasl)
+            || listeners.iter().any(|listener| self.requires_authentication(&listener.name, listener.protocol))
+    }
+
+    fn console_warning(&self) -> Option<&'static str> {
+        if !self.console.is_enabled() || self.http_listen.ip().is_loopback() {
+            None
+        } else if !self.console_requires_login() {
+            Some(
+                "the console needs no login, so anyone who can reach --http-listen can read all records; \
+                  set --http-security-protocol SASL_SSL or restrict access to the port",
+            )
+        } else if !self.http_security_protocol.has_tls() {
+            Some(
+                "the console receives passwords without encryption; set --http-security-protocol SASL_SSL or put an \
+                  HTTPS proxy in front of it",
+            )
+        } else {
+            None
+        }
+    }
+
     pub(crate) fn registry_security(&self, listeners: &[ListenerConfig]) -> RegistrySecurity {
         let requires_authentication = |one: &ListenerConfig| self.requires_authentication(&one.name, one.protocol);
         self.schema_registry.security(self.http_security_protocol, listeners, requires_authentication)
@@ -163,7 +193,7 @@ impl ServerConfig {
         self.listener_security.get(listener).map_or(&self.tls, |own| &own.tls)
     }
 
-    fn enables_oauth_bearer(&self) -> bool {
+    pub(crate) fn enables_oauth_bearer(&self) -> bool {
         let of_listeners = self.listener_security.values().flat_map(|own| &own.mechanisms);
         self.sasl.sasl_enabled_mechanisms.iter().chain(of_listeners).any(|one| *one == Mechanism::OauthBearer)
     }
@@ -173,6 +203,7 @@ impl ServerConfig {
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         warnings.extend(self.sasl.oauth_bearer_warning().filter(|_| self.enables_oauth_bearer()).map(str::to_owned));
+        warnings.extend(self.console_warning().map(str::to_owned));
         let uses_tls = self.http_security_protocol.has_tls()
             || self.registry_uses_global_tls(&[])
             || self.listeners().iter().flatten().any(|listener| listener.protocol.has_tls());

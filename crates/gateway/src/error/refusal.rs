@@ -4,7 +4,7 @@ use kafka_protocol::protocol::StrBytes;
 use store::StoreError;
 use wire::ErrorCode;
 
-use super::store_error_code;
+use super::{ApiError, store_error_code};
 
 #[derive(Debug)]
 pub(crate) struct Refusal {
@@ -18,7 +18,25 @@ impl From<ErrorCode> for Refusal {
     }
 }
 
+impl From<StoreError> for Refusal {
+    fn from(error: StoreError) -> Self {
+        Self::from_store(&error, Self::UNAVAILABLE)
+    }
+}
+
+impl From<ApiError> for Refusal {
+    fn from(error: ApiError) -> Self {
+        match error {
+            ApiError::Store(error) => error.into(),
+            ApiError::Code(code) => code.into(),
+        }
+    }
+}
+
 impl Refusal {
+    /// The code for a retriable store error in operations that have no Kafka API of their own.
+    pub(crate) const UNAVAILABLE: ErrorCode = ErrorCode::BrokerNotAvailable;
+
     pub(crate) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         Self { code, message: message.into() }
     }

@@ -10,22 +10,25 @@ use tracing::warn;
 
 use super::{access::Access, router};
 use crate::{
-    net::{
-        admission::{HTTP_CONNECTIONS, Places},
-        http1,
-    },
+    config::ServerConfig,
+    net::{admission::Places, http1},
     operations::Shared,
 };
 
-/// Of these one address may have so many, so that it does not keep out who looks after the process.
-const PER_ADDRESS: u32 = HTTP_CONNECTIONS / 2;
 /// After a failed accept.
 const PAUSE: Duration = Duration::from_millis(100);
+
+/// The maximum number of connections to the HTTP port. Monitoring needs few, but a browser keeps up to six open.
+pub(crate) fn max_connections(config: &ServerConfig) -> u32 {
+    if config.console.is_enabled() { 512 } else { 32 }
+}
 
 /// Serves until the gateway drains.
 pub(crate) async fn run(socket: TcpListener, shared: Arc<Shared>) {
     let router = router(shared.clone(), Access::new(&socket, shared.clone()));
-    let (places, by_address) = (Arc::new(Semaphore::new(HTTP_CONNECTIONS as usize)), Places::new(PER_ADDRESS));
+    let maximum = max_connections(&shared.config);
+    // One address cannot take all connections and so block health checks.
+    let (places, by_address) = (Arc::new(Semaphore::new(maximum as usize)), Places::new(maximum / 2));
     loop {
         let next = async { (places.clone().acquire_owned().await, socket.accept().await) };
         let (place, accepted) = tokio::select! {

@@ -75,6 +75,12 @@ impl Requests {
         }
     }
 
+    /// The bytes of all Fetch and ShareFetch responses.
+    pub(crate) fn fetched_bytes(&self) -> u64 {
+        let fetches = self.apis.iter().flatten().filter(|counts| matches!(counts.api.name, "Fetch" | "ShareFetch"));
+        fetches.map(|counts| counts.sent_bytes.load(Relaxed)).sum()
+    }
+
     /// What has happened at least once.
     pub(super) fn counts(&self) -> impl Iterator<Item = Answered> {
         let versions =

@@ -10,9 +10,6 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::config::LimitsConfig;
 
-/// Connections to the HTTP port at the same time; whoever watches needs few.
-pub(crate) const HTTP_CONNECTIONS: u32 = 32;
-
 /// The limits, for all listeners together.
 #[derive(Debug)]
 pub(crate) struct Admission {

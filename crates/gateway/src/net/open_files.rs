@@ -4,11 +4,9 @@
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use tracing::warn;
 
-use super::admission::HTTP_CONNECTIONS;
-
-/// What is open beside the connections to Postgres and to Kafka clients: standard streams, listeners, the runtime's
-/// own, HTTP connections, a refused client until it is closed.
-const OTHERS: u64 = 22 + HTTP_CONNECTIONS as u64;
+/// What is open beside the connections to Postgres and to clients: standard streams, listeners, the runtime's
+/// own, a refused client until it is closed.
+const OTHERS: u64 = 22;
 /// A migration's, the lease's and the one that listens, beside those of `--db-max-connections`.
 const MORE_POSTGRES: u64 = 4;
 /// The socket to the server, and both ends of the driver's connection to the store's relay.
@@ -25,13 +23,13 @@ pub struct TooFewOpenFiles {
     needed: u64,
 }
 
-/// Raises the limit as far as `kafka` connections and `postgres` ones need and the system allows. Returns how many
+/// Raises the limit as far as `kafka`, `postgres` and `http` connections need and the system allows. Returns how many
 /// Kafka connections fit into it, at most `kafka`; a lower number is told in a warning.
 ///
 /// # Errors
 /// [`TooFewOpenFiles`] if that is none.
-pub(crate) fn kafka_connections(kafka: u32, postgres: u32) -> Result<u32, TooFewOpenFiles> {
-    let needed = (u64::from(postgres) + MORE_POSTGRES) * FILES_PER_POSTGRES + OTHERS;
+pub(crate) fn kafka_connections(kafka: u32, postgres: u32, http: u32) -> Result<u32, TooFewOpenFiles> {
+    let needed = (u64::from(postgres) + MORE_POSTGRES) * FILES_PER_POSTGRES + u64::from(http) + OTHERS;
     let wanted = needed + u64::from(kafka);
     let limit = raised(wanted);
     let Some(left) = limit.checked_sub(needed).filter(|left| *left > 0) else {
@@ -96,9 +94,9 @@ mod tests {
 
     #[test]
     fn connections_that_do_not_fit_are_cut_to_what_does() {
-        assert_eq!(kafka_connections(10, 16).unwrap(), 10);
-        let few = kafka_connections(1, u32::MAX).unwrap_err().to_string();
-        let needed = (u64::from(u32::MAX) + MORE_POSTGRES) * FILES_PER_POSTGRES + OTHERS;
+        assert_eq!(kafka_connections(10, 16, 32).unwrap(), 10);
+        let few = kafka_connections(1, u32::MAX, 32).unwrap_err().to_string();
+        let needed = (u64::from(u32::MAX) + MORE_POSTGRES) * FILES_PER_POSTGRES + 32 + OTHERS;
         assert!(few.contains(&format!("needs {needed} file descriptors")), "{few}");
     }
 }

@@ -1,11 +1,13 @@
 //! The principal of an operation.
 
-use store::{StoreError, TopicRef};
+use std::sync::Arc;
+
+use store::{StoreError, Topic, TopicRef};
 use wire::ErrorCode;
 
 use super::shared::Shared;
 use crate::{
-    acl::{Client, Operation, Resolved},
+    acl::{Client, OPERATIONS, Operation, Resolved, Resource},
     authentication::Session,
     error::{Refusal, store_error_code},
 };
@@ -43,6 +45,31 @@ impl<'a> Caller<'a> {
     ) -> Result<Vec<Resolved>, StoreError> {
         self.shared.store.catalog.refresh(topics).await?;
         self.resolve(operation, topics).await
+    }
+
+    /// Looks up one topic and authorizes `operation` on it.
+    pub(super) async fn topic(self, operation: Operation, name: &str) -> Result<Arc<Topic>, Refusal> {
+        let resolved = self.resolve_current(operation, &[TopicRef::Name(name)]).await?.pop();
+        resolved.map_or(Err(ErrorCode::UnknownTopicOrPartition), Resolved::into_topic).map_err(|code| match code {
+            ErrorCode::UnknownTopicOrPartition => Refusal::new(code, format!("topic {name} does not exist")),
+            ErrorCode::TopicAuthorizationFailed => self.denied(operation, Resource::Topic(name)),
+            code => code.into(),
+        })
+    }
+
+    /// Like [`Client::authorize`], with a message that names the missing permission.
+    pub(crate) fn require(self, operation: Operation, resource: Resource<'_>) -> Result<(), Refusal> {
+        self.client().authorize(operation, resource).map_err(|_| self.denied(operation, resource))
+    }
+
+    fn denied(self, operation: Operation, resource: Resource<'_>) -> Refusal {
+        let (principal, operation) = (self.session.principal(), OPERATIONS[operation as usize]);
+        let (kind, name) = (resource.kind().to_lowercase().replace('_', " "), resource.name());
+        Refusal::new(resource.refusal(), format!("access denied: {principal} needs {operation} on {kind} {name}"))
+    }
+
+    pub(super) fn may_describe_topic(self, name: &str) -> bool {
+        self.client().is_allowed(Operation::Describe, Resource::Topic(name))
     }
 
     pub(crate) fn store_code(self, error: &StoreError) -> ErrorCode {

@@ -9,7 +9,7 @@ use wire::{ErrorCode, TopicName};
 use super::{advertised, caller::Caller};
 use crate::{
     acl::{Client, Operation, Resource},
-    config_resource::{Changes, Kind, group},
+    config_resource::{BrokerConfigs, Changes, Entry, Kind, group, topic_entries},
     error::Refusal,
 };
 
@@ -20,6 +20,13 @@ pub(crate) struct Alteration<'r> {
     pub(crate) resource_type: i8,
     pub(crate) resource_name: &'r str,
     pub(crate) changes: Result<Changes<'r>, Refusal>,
+}
+
+/// A topic's configuration, including defaults. Needs DESCRIBE_CONFIGS on the topic.
+pub(crate) async fn describe_topic(caller: Caller<'_>, name: &str) -> Result<Vec<Entry>, Refusal> {
+    let topic = caller.topic(Operation::DescribeConfigs, name).await?;
+    let brokers = BrokerConfigs::read(&caller.shared.store.catalog, &caller.shared.config).await?;
+    Ok(topic_entries(&topic.configs, &brokers))
 }
 
 /// One answer for each, in their order. What is named twice is not changed at all.

@@ -1,28 +1,32 @@
 //! Validates record batches and queues them for the store's writers.
 
 mod failure;
+mod partitioner;
 mod prepare;
+mod record;
 mod schema_decoder;
-mod schema_id;
 mod schema_validation;
 mod validate;
 
 use std::sync::Arc;
 
 use bytes::Bytes;
-use store::{Append, AppendReply, StorageFormat};
+use store::{Append, AppendReply, PartitionKey, StorageFormat, Topic};
 use wire::{
     ErrorCode,
     batch::{ProduceLimits, ProducedBatch},
 };
 
-pub(crate) use self::failure::Failure;
+pub(crate) use self::{
+    failure::Failure,
+    record::{Data, NewRecord, Produced, produce_record, resend},
+};
 use self::{
     prepare::{Prepared, prepare},
     validate::{check_for_topic, validate_schemas},
 };
 use super::caller::Caller;
-use crate::{acl::Resolved, runtime::clock::now_ms};
+use crate::runtime::clock::now_ms;
 
 /// The properties of a producer that affect its batches.
 #[derive(Debug, Clone, Copy, Default)]
@@ -36,17 +40,16 @@ pub(crate) struct ProducerFeatures<'p> {
 /// Queues one batch, and returns the result of its commit. `topic` must have been resolved for WRITE.
 pub(crate) async fn append(
     caller: Caller<'_>,
-    topic: &Resolved,
-    partition: i32,
+    topic: &Topic,
+    partition: PartitionKey,
     sent: Bytes,
     producer: ProducerFeatures<'_>,
 ) -> Result<AppendReply, Failure> {
     let shared = caller.shared;
-    let partition = topic.partition(partition)?;
     if shared.shutdown.turns_away() {
         return Err(ErrorCode::NotLeaderOrFollower.into());
     }
-    let config = topic.topic()?.config;
+    let config = topic.config;
     let default_max_bytes = shared.config.topics.message_max_bytes as usize;
     let limits = ProduceLimits {
         max_batch_bytes: config.max_message_bytes.unwrap_or(default_max_bytes),
@@ -57,7 +60,7 @@ pub(crate) async fn append(
     let Prepared { mut batch, format, scheduling, memory } =
         prepare(&shared.limits.budgets.batches, sent, limits, config, check).await?;
     if config.validates_schemas() {
-        Box::pin(validate_schemas(caller, topic.topic()?, &batch)).await?;
+        Box::pin(validate_schemas(caller, topic, &batch)).await?;
         if format == StorageFormat::Batches {
             batch.records = Bytes::new();
         }

@@ -1,19 +1,16 @@
-//! Authorizes registry requests with Kafka ACLs. The subjects `T-key` and `T-value` have the ACLs of topic `T`, and any
-//! other subject has those of a topic with its own name.
+//! Authorizes registry requests with Kafka ACLs.
 
 use registry::{
     Code, Result,
-    name::{parse_subject, qualified, quoted},
+    name::{parse_subject, quoted},
 };
 use store::Subject;
 
 use super::request::Call;
-use crate::acl::{Client, OPERATIONS, Operation, Resource};
-
-fn topic_of(subject: &Subject) -> String {
-    let name = qualified(subject);
-    name.strip_suffix("-value").or_else(|| name.strip_suffix("-key")).unwrap_or(&name).to_owned()
-}
+use crate::{
+    acl::{Client, OPERATIONS, Operation, Resource},
+    operations::schemas::topic_of,
+};
 
 impl Call<'_> {
     fn client(&self) -> Client<'_> {

@@ -16,7 +16,7 @@ use crate::{database::Database, error::StoreError};
 /// Reads and searches committed records for interactive use; cheap to clone.
 #[derive(Clone)]
 pub struct Browser {
-    db: Database,
+    pub(super) db: Database,
 }
 
 impl Browser {

@@ -3,6 +3,7 @@
 //! A scan lists the candidate rows in a bounded window of each partition, without their payloads, and then loads only
 //! the rows that it needs.
 
+mod as_sql;
 mod candidates;
 mod decode;
 mod filter;

@@ -117,6 +117,8 @@ tables! {
     kafka_first_open,
     /// Function: (topic id, partition id) → how many records that log has.
     kafka_log_records,
+    /// Function: (topic name, partition, first offset, row limit) → the records, for users.
+    records,
     /// Function: (table) → nothing; names what tells its rows apart.
     kafka_identify_rows,
     /// Function: () → the dynamic defaults of topic configurations.

@@ -10,10 +10,8 @@ use registry::Schema;
 use store::{SchemaCheck, SchemaKey, SchemaRef, SubjectStrategy};
 use wire::batch::ProducedBatch;
 
-use super::{
-    failure::MAX_RECORD_ERRORS,
-    schema_id::{Framing, Part, framing},
-};
+use super::failure::MAX_RECORD_ERRORS;
+use crate::operations::schema_id::{Framing, Part, framing};
 
 /// A costly batch yields its worker thread to other producers after this time.
 const TIME_SLICE: Duration = Duration::from_millis(20);

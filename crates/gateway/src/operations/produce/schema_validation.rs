@@ -9,8 +9,8 @@ use wire::batch::ProducedBatch;
 use super::{
     failure::MAX_RECORD_ERRORS,
     schema_decoder::{Candidates, Decoder},
-    schema_id::{Framing, Part, framing},
 };
+use crate::operations::schema_id::{Framing, Part, framing};
 
 pub(super) enum Invalid {
     /// The index of each rejected record, with the reason.

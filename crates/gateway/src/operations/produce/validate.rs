@@ -9,10 +9,9 @@ use wire::{
 
 use super::{
     failure::{Failure, MAX_RECORD_ERRORS},
-    schema_id::Part,
     schema_validation::{Invalid, Validation},
 };
-use crate::operations::Caller;
+use crate::operations::{Caller, schema_id::Part};
 
 pub(super) async fn validate_schemas(caller: Caller<'_>, topic: &Topic, batch: &ProducedBatch) -> Result<(), Failure> {
     for (part, check) in [(Part::Key, topic.config.key_check), (Part::Value, topic.config.value_check)] {

@@ -7,7 +7,7 @@ use uuid::Uuid;
 use wire::batch::Record;
 
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Part {
+pub(crate) enum Part {
     Key,
     Value,
 }
@@ -44,17 +44,36 @@ impl<'r> Payload<'r> {
 /// As in Confluent's deserializers, the last ID header takes precedence over a prefix of the data.
 #[inline]
 pub(super) fn framing<'r>(record: &Record<'r>, part: Part) -> Framing<'r> {
-    let (data, header_name) = match part {
-        Part::Key => (record.key, &b"__key_schema_id"[..]),
-        Part::Value => (record.value, &b"__value_schema_id"[..]),
+    let data = match part {
+        Part::Key => record.key,
+        Part::Value => record.value,
+    };
+    framing_of(data, record.headers.iter(), part)
+}
+
+/// The same for a record's `part` and headers.
+#[inline]
+pub(super) fn framing_of<'r>(
+    data: Option<&'r [u8]>,
+    headers: impl Iterator<Item = (&'r [u8], Option<&'r [u8]>)>,
+    part: Part,
+) -> Framing<'r> {
+    let header_name = match part {
+        Part::Key => &b"__key_schema_id"[..],
+        Part::Value => &b"__value_schema_id"[..],
     };
     let Some(data) = data else { return Framing::Null };
-    let header = record.headers.iter().filter(|(name, _)| *name == header_name).last().and_then(|(_, value)| value);
+    let header = headers.filter(|(name, _)| *name == header_name).last().and_then(|(_, value)| value);
     match (split_id(header.unwrap_or(data)), header) {
         (None, _) => Framing::Missing,
         (Some((schema, in_header)), Some(_)) => Framing::Found(schema, Payload { in_header, data }),
         (Some((schema, data)), None) => Framing::Found(schema, Payload { in_header: &[], data }),
     }
+}
+
+/// Prefixes a serialized payload with its schema ID.
+pub(super) fn with_id(id: i32, payload: &[u8]) -> Vec<u8> {
+    [&[0], &id.to_be_bytes()[..], payload].concat()
 }
 
 #[inline]

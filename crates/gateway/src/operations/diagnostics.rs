@@ -1,0 +1,179 @@
+//! The findings that `check` prints and that the console shows.
+
+use std::{collections::BTreeSet, fmt};
+
+use store::{ReplicaState, ReplicaStatus, SchemaStatus, Store, StoreError};
+
+use super::declared_topics;
+use crate::config::{DeclaredTopic, ServerConfig};
+
+/// The kind of a finding, most severe first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Label {
+    Missing,
+    Unsafe,
+    Warning,
+    Declared,
+    Note,
+    Tuning,
+    Profile,
+    Replica,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Finding {
+    pub label: Label,
+    /// The problem, followed by its remedy if it has one.
+    pub text: String,
+}
+
+/// The findings that need no privileges on the tables.
+#[derive(Debug)]
+pub struct SetupReport {
+    pub server_version: String,
+    pub findings: Vec<Finding>,
+    /// Whether a gateway can serve this database.
+    pub is_usable: bool,
+}
+
+/// The words with which remedies begin.
+const IMPERATIVES: [&str; 10] =
+    ["add", "for bulk writes,", "give", "grant", "run", "separate", "set", "start", "unschedule", "use"];
+
+impl Label {
+    fn of(self, text: impl fmt::Display) -> Finding {
+        Finding { label: self, text: text.to_string() }
+    }
+}
+
+impl Finding {
+    /// Splits the text before its first clause that is an instruction.
+    pub(crate) fn problem_and_remedy(&self) -> (&str, Option<&str>) {
+        let is_instruction = |clause: &str| {
+            let clause = clause.to_lowercase();
+            IMPERATIVES.iter().any(|verb| clause.strip_prefix(verb).is_some_and(|rest| rest.starts_with(' ')))
+        };
+        let mut splits = self
+            .text
+            .match_indices([';', '.'])
+            .filter_map(|(at, _)| Some((&self.text[..at], self.text[at + 1..].strip_prefix(' ')?)));
+        splits
+            .find(|(_, rest)| is_instruction(rest))
+            .map_or((&self.text, None), |(problem, remedy)| (problem, Some(remedy)))
+    }
+}
+
+impl fmt::Display for Finding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:<12}{}", format!("{:?}", self.label).to_lowercase(), self.text)
+    }
+}
+
+/// Checks the options, PostgreSQL's settings, the schema and the role's privileges.
+///
+/// # Errors
+/// The database cannot be queried.
+pub async fn check_setup(store: &Store, server: &ServerConfig) -> Result<SetupReport, StoreError> {
+    let mut status = store.schema.schema_status().await?;
+    if status.missing.is_empty() {
+        check_sequences(store, &mut status).await?;
+    }
+    let mut findings: Vec<_> = server.warnings().iter().map(|warning| Label::Warning.of(warning)).collect();
+    findings.extend(status.profile.iter().map(|profile| Label::Profile.of(profile)));
+    findings.extend(status.notes.iter().map(|note| Label::Note.of(note)));
+    findings.extend(status.missing.iter().map(|missing| Label::Missing.of(missing)));
+    let warnings = store.schema.server_warnings().await;
+    let warnings = warnings.unwrap_or_else(|error| vec![format!("cannot check the PostgreSQL settings: {error}")]);
+    findings.extend(warnings.iter().map(|warning| Label::Warning.of(warning)));
+    // If this query fails, so has the one above.
+    findings.extend(store.schema.tuning_advice().await.iter().flatten().map(|advice| Label::Tuning.of(advice)));
+    let drift = store.schema.find_drift().await?;
+    findings.extend(drift.iter().map(|drift| {
+        let label = if drift.is_unsafe { Label::Unsafe } else { Label::Warning };
+        label.of(format_args!("{}; run pgqueue-gateway migrate", drift.description))
+    }));
+    let is_usable = status.missing.is_empty() && !drift.iter().any(|drift| drift.is_unsafe);
+    if is_usable {
+        let grants = store.schema.missing_grants().await?;
+        findings.extend(
+            grants
+                .iter()
+                .map(|grant| Label::Warning.of(format_args!("this role lacks a privilege for serving: {grant}"))),
+        );
+    }
+    Ok(SetupReport { server_version: status.server_version, findings, is_usable })
+}
+
+/// Checks the topics, groups and read replicas of a usable database.
+///
+/// # Errors
+/// The tables cannot be queried.
+pub async fn check_data(store: &Store, declared: &[DeclaredTopic]) -> Result<Vec<Finding>, StoreError> {
+    let differences = declared_topics::differences(declared, &store.catalog).await?;
+    let mut findings: Vec<_> = differences.iter().map(|difference| Label::Declared.of(difference)).collect();
+    findings.extend(store.retention.warnings().await?.iter().map(|warning| Label::Warning.of(warning)));
+    let lag = store.groups.lag(None).await?;
+    let skipping: BTreeSet<_> =
+        lag.iter().filter(|lag| lag.skips_batches).map(|lag| (&lag.topic, &lag.group)).collect();
+    findings.extend(skipping.iter().map(|(topic, group)| {
+        Label::Note.of(format_args!(
+            "topic {topic} contains record batches that pgQueue workers of group {group} skip; \
+             run `pgqueue-gateway convert {topic} --to rows`, then reset the group's offsets to read them"
+        ))
+    }));
+    match store.replicas.check().await {
+        Ok(replicas) => findings.extend(replicas.iter().map(of_replica)),
+        Err(error) => findings.push(Label::Warning.of(format_args!("cannot check the read replicas: {error}"))),
+    }
+    Ok(findings)
+}
+
+fn of_replica(ReplicaStatus { address, state, lag, .. }: &ReplicaStatus) -> Finding {
+    match (state, lag) {
+        (ReplicaState::Available, Some(lag)) => {
+            Label::Replica.of(format_args!("{address} is available, lag {:.1} s", lag.as_secs_f64()))
+        }
+        (ReplicaState::Available, None) => {
+            Label::Replica.of(format_args!("{address} is available, lag unknown because no gateway is running"))
+        }
+        (ReplicaState::Primary, _) => {
+            Label::Replica.of(format_args!("{address} is the primary and is not used as a replica"))
+        }
+        (ReplicaState::Unavailable(reason), _) => {
+            Label::Warning.of(format_args!("replica {address} is unavailable: {reason}"))
+        }
+        (ReplicaState::Unknown, _) => Label::Warning.of(format_args!("replica {address} could not be checked")),
+    }
+}
+
+async fn check_sequences(store: &Store, status: &mut SchemaStatus) -> Result<(), StoreError> {
+    match store.recovery.lagging_sequences().await {
+        Ok(lagging) => {
+            let describe =
+                |name| format!("sequence {name} is behind the IDs in its table; run pgqueue-gateway migrate");
+            status.missing.extend(lagging.iter().map(describe));
+        }
+        Err(StoreError::Denied(reason)) => status.notes.push(format!(
+            "sequences were not checked ({reason}); the gateway's role needs the grants in docs/postgres.md#roles"
+        )),
+        Err(error) => return Err(error),
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_remedy_begins_with_the_first_instruction() {
+        for (problem, separator, remedy) in [
+            ("fsync is off: a crash can lose records", "; ", Some("set it to on")),
+            ("q.f() belongs to another program; it can delete records: a.b", ". ", Some("Unschedule it; run x")),
+            ("topic settings; topic runner differs.", "", None),
+        ] {
+            let finding = Label::Warning.of([problem, separator, remedy.unwrap_or_default()].concat());
+            assert_eq!(finding.problem_and_remedy(), (problem, remedy));
+        }
+    }
+}
