@@ -15,7 +15,7 @@ JOBS := 1
 RUN_COMPAT := compat-tests/targets/run.py --gateway $(GATEWAY) --jobs $(JOBS)
 comma := ,
 
-.PHONY: dev dist docs lint test $(TESTS)
+.PHONY: console dev dist docs lint test $(TESTS)
 .PHONY: compat compat-resume compat-report generate soak soak-loops soak-cluster soak-load bench bench-smoke profile setup-lint setup-test setup-compat
 
 dev: ## a private Postgres and the gateway on 127.0.0.1:9092
@@ -88,6 +88,9 @@ docs: $(GATEWAY) ## regenerates the reference tables and benchmark figures in RE
 	bench/report.py
 	compat-tests/targets/report.py
 
+console: setup-lint ## rebuilds the files of the console that the gateway embeds
+	console/run.sh build
+
 generate: setup-compat ## what is generated and committed: the table of request fields and the missing message codecs
 	$(GENERATE)
 
@@ -140,6 +143,8 @@ lint: setup-lint
 	scripts/lint/messages.py
 	scripts/lint/cycles.py
 	scripts/lint/linters.sh
+	console/run.sh lint
+	console/run.sh check-build
 	compat-tests/targets/report.py --check
 	bench/report.py --check
 

@@ -5,9 +5,9 @@
 #
 #   scripts/setup.sh dev     C compiler, PostgreSQL server and psql, kcat
 #   scripts/setup.sh dist    C compiler, dpkg-dev
-#   scripts/setup.sh lint    C compiler, Python with venv, ShellCheck
+#   scripts/setup.sh lint    C compiler, Python with venv, ShellCheck, Node.js
 #   scripts/setup.sh test    C compiler, PostgreSQL server and psql, PgBouncer, kcat, Python with venv, Prometheus
-#   scripts/setup.sh compat  and a JDK with Maven, Go, Node.js, libevent, Patroni, etcd
+#   scripts/setup.sh compat  and a JDK with Maven, Go, Node.js, Chromium, libevent, Patroni, etcd
 #   scripts/setup.sh bench   C compiler, PostgreSQL with psql and pgbench, Python with venv, a JDK with Maven
 #   scripts/setup.sh profile C compiler, PostgreSQL with psql, Python with venv, perf
 set -euo pipefail
@@ -56,6 +56,8 @@ need_lint() {
     need_openssl
     need_python
     need shellcheck shellcheck
+    need node nodejs
+    need npm npm
 }
 
 # What the first commands in the README call.
@@ -93,6 +95,7 @@ need_compat() {
     need go golang-go
     need node nodejs
     need npm npm
+    need "${CHROMIUM:-chromium}" chromium
     # What stands in for containers in the tests of docker/ and examples/.
     need curl curl
     need jq jq

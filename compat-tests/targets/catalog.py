@@ -82,6 +82,7 @@ TARGETS = (
     script("patroni", "Three gateways on a Patroni cluster under switchover, `kill -9` and network partitions", "patroni"),
     script("schema-registry", "The schema registry with Python, Node.js and Go serializers, and with DataHub Actions", "schema-registry",
            in_ci="all"),
+    Target("console", "The console in headless Chromium", '../console/run.sh test "$GATEWAY"', in_ci="all"),
     script("copied", "Kafka's transactional copier under `kill -9`", "kafka-tools", "copied"),
     script("docs", "The commands and client examples in the README and the manual", "docs", in_ci="all"),
     script("install", "Installing from the package, the tarball and a Git URL", "install"),
