@@ -28,7 +28,7 @@ const FETCH_WAIT: Duration = Duration::from_secs(1);
 const MESSAGE: &str = "queue.metadata_queue_message";
 
 /// Roles that see and write records whose keys begin with their number.
-async fn two_roles(admin: &mut PgConnection) -> [String; 2] {
+pub(crate) async fn two_roles(admin: &mut PgConnection) -> [String; 2] {
     run(admin, &format!("ALTER TABLE {MESSAGE} ENABLE ROW LEVEL SECURITY")).await;
     let roles = [0, 1].map(|number| (number, format!("role_{}", Uuid::new_v4().simple())));
     for (number, role) in &roles {

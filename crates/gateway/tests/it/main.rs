@@ -11,6 +11,7 @@ mod client_quotas;
 mod clock;
 mod cluster_admin;
 mod configs;
+mod console;
 mod consumer_protocol;
 mod coordinators;
 mod declared_topics;

@@ -40,10 +40,12 @@ async fn the_documented_privileges_are_enough_to_serve() {
     let gateway = TestGateway::start_on(database, |config| {
         config.store.postgres.database_url = Some(url.clone());
         config.server.no_migrate = true;
+        crate::console::enable(config);
         config.server.groups.group_initial_rebalance_delay_ms = 0;
     })
     .await;
     everything_is_answered(&gateway).await;
+    crate::console::read_every_list(&gateway);
     what_a_gateway_does_by_itself(&Store::connect(StoreConfig::new(&url)).unwrap(), &mut as_owner).await;
 
     let (_database, in_time) = gateway.stop().await;

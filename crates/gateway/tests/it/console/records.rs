@@ -1,0 +1,141 @@
+//! Record queries, their limits and their SQL.
+
+use std::{
+    thread,
+    time::{Duration, Instant},
+};
+
+use serde_json::{Value, json};
+use sqlx::{AssertSqlSafe, Row};
+use testkit::TestGateway;
+
+use super::{Api, enable, keys_of, record};
+use crate::{roles::run, two_gateways::PATIENCE};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_console_and_sql_choose_the_same_partitions() {
+    let gateway = TestGateway::start_with(enable).await;
+    let (api, mut sql) = (Api::of(&gateway), gateway.database().connection().await);
+    for name in ["crc32", "murmur2"] {
+        api.ok("POST /topics", &json!({"name": name, "partitions": 13, "configs": {"pgqueue.partitioner": name}}));
+        for length in 0..12 {
+            let key: String = "aé7€z🔑".chars().cycle().skip(length).take(length).collect();
+            let chosen = sqlx::query_scalar("SELECT queue.metadata_queue_kafka_choose_partition($1, $2, 13, '1')");
+            let expected: i32 = chosen.bind(&key).bind(name).fetch_one(&mut sql).await.unwrap();
+            assert_eq!(api.ok("POST /records", &record(name, &key))["partition"], expected, "{name} {key}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_statement_selects_the_records_of_its_query() {
+    let gateway = TestGateway::start_with(enable).await;
+    let (api, mut sql) = (Api::of(&gateway), gateway.database().connection().await);
+    // Only SQL can give a topic such a name.
+    let (topic, terms) = ("t'\\é\n", ["'); SELECT 1/0; --", "\\'", "é\u{202e}", "a\0b", ""]);
+    api.create_topic("t", 1);
+    sqlx::query("UPDATE queue.metadata_queue_topic SET topic_name = $1").bind(topic).execute(&mut sql).await.unwrap();
+    let mut queries = vec![json!({}), json!({"limit": 2}), json!({"start": "offset", "value": "3"})];
+    for term in terms {
+        let (text, name) = (json!({"encoding": "text", "data": term}), term.replace('\0', "0"));
+        api.ok(
+            "POST /records",
+            &json!({"topic": topic, "key": text, "value": text, "headers": [{"key": name, "value": text}]}),
+        );
+        queries.extend([
+            json!({"key": term}),
+            json!({"contains": term}),
+            json!({"header_key": name, "header_value": term}),
+        ]);
+    }
+    for mut query in queries {
+        query["topic"] = topic.into();
+        let page = api.ok("POST /records/query", &query);
+        let expected =
+            Vec::from_iter(page["records"].as_array().unwrap().iter().map(|record| record["offset"].as_str().unwrap()));
+        assert!(!expected.is_empty(), "{query}");
+        let statement = api.ok("POST /records/sql", &query)["sql"].as_str().unwrap().to_owned();
+        for setting in ["on", "off"] {
+            run(&mut sql, &format!("SET standard_conforming_strings = {setting}")).await;
+            let rows = sqlx::raw_sql(AssertSqlSafe(statement.as_str())).fetch_all(&mut sql).await.expect(&statement);
+            assert_eq!(
+                Vec::from_iter(rows.iter().map(|row| row.get::<i64, _>("offset").to_string())),
+                expected,
+                "{statement}"
+            );
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_tail_skips_a_backlog_and_follows_new_partitions() {
+    let gateway = TestGateway::start_with(enable).await;
+    let api = Api::of(&gateway);
+    api.create_topic("t", 1);
+    api.ok("POST /records", &record("t", "old"));
+    let poll = |cursor: &Value| {
+        api.ok("POST /records/query", &json!({"topic": "t", "start": "tail", "limit": 2, "cursor": cursor}))
+    };
+    let first = poll(&Value::Null);
+    assert_eq!(first["records"], json!([]));
+    for key in ["a", "b", "c"] {
+        api.ok("POST /records", &record("t", key));
+    }
+    let second = poll(&first["cursor"]);
+    assert_eq!((keys_of(&second).join(" "), &second["skipped"]), ("b c".to_owned(), &json!("1")));
+
+    api.ok("PUT /topic/partitions?name=t", &json!({"count": 2}));
+    let mut added = record("t", "d");
+    added["partition"] = 1.into();
+    api.ok("POST /records", &added);
+    assert_eq!(keys_of(&poll(&second["cursor"])), ["d"]);
+
+    let id = second["cursor"].as_str().unwrap().split(',').next().unwrap();
+    let extreme = format!("{id},0:{}:{},7:0:9", i64::MIN, i64::MAX);
+    assert_eq!(api.keys(json!({"topic": "t", "cursor": extreme})), ["c", "b", "a", "old"]);
+    api.ok("DELETE /topic?name=t", &Value::Null);
+    api.create_topic("t", 1);
+    assert_eq!(
+        api.outcome("POST /records/query", &json!({"topic": "t", "cursor": second["cursor"]})),
+        "400 INVALID_REQUEST"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_blocked_search_holds_up_neither_producers_nor_browsing() {
+    let gateway = crate::sasl::start(&[], |config| {
+        enable(config);
+        config.server.sasl.sasl_plain_passwords = gateway::config::PasswordsOf::ActingRoles;
+        config.server.console.console_max_searches = 1;
+        config.server.console.console_query_timeout_ms = 600_000;
+    })
+    .await;
+    let mut admin = gateway.database().connection().await;
+    let roles = crate::acting_roles::two_roles(&mut admin).await;
+    let [slow, other] = [0, 1].map(|number| Api::of(&gateway).as_user(&roles[number], "secret"));
+    other.create_topic("t", 1);
+    other.ok("POST /records", &record("t", "1a"));
+    let block = format!(
+        "ALTER POLICY {} ON queue.metadata_queue_message USING (pg_advisory_xact_lock_shared(7)::text = ''); SELECT pg_advisory_lock(7)",
+        roles[0]
+    );
+    run(&mut admin, &block).await;
+    let search = json!({"topic": "t", "key": "1a"});
+    let blocked = thread::spawn({
+        let search = search.clone();
+        move || slow.keys(search)
+    });
+    let deadline = Instant::now() + PATIENCE;
+    let is_waiting = "SELECT EXISTS (SELECT FROM pg_locks WHERE objid = 7 AND NOT granted)";
+    while !sqlx::query_scalar::<_, bool>(is_waiting).fetch_one(&mut admin).await.unwrap() {
+        assert!(Instant::now() < deadline);
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+    assert_eq!(other.outcome("POST /records/query", &search), "429 TOO_MANY_SEARCHES");
+    other.ok("POST /records", &record("t", "1b"));
+    assert_eq!(other.keys(json!({"topic": "t"})), ["1b", "1a"]);
+    run(&mut admin, "SELECT pg_advisory_unlock(7)").await;
+    assert_eq!(blocked.join().unwrap(), ["1a"]);
+    let roles = roles.join(", ");
+    run(&mut admin, &format!("DROP OWNED BY {roles}; DROP ROLE {roles}")).await;
+}
