@@ -12,6 +12,8 @@ use crate::{
 };
 
 const IS_BATCH: &str = "m.kafka_flags & 16 <> 0";
+/// A batch row, or a row with a binary key.
+const HAS_NO_TEXT_KEY: &str = "m.kafka_flags & 20 <> 0";
 const IS_ABORTED: &str = "m.kafka_flags & 48 = 48";
 
 /// The `baseTimestamp` field of a batch with CreateTime. The row itself has only the highest timestamp.
@@ -20,7 +22,8 @@ const BASE_TIMESTAMP: &str = "CASE WHEN m.kafka_flags & 24 = 16 THEN substring(m
 /// Flag 4 means that the key is in `kafka_key`, and flag 1 that it is null.
 const KEY_MATCHES: &str = "CASE WHEN m.kafka_flags & 5 <> 0 \
     THEN m.kafka_flags & 1 = 0 AND coalesce(m.kafka_key, '') = $7 ELSE {text_key_matches} END";
-const TEXT_KEY_MATCHES: &str = "m.routing_key = $6";
+/// Naming the collation saves a lookup for every row.
+const TEXT_KEY_MATCHES: &str = "m.routing_key COLLATE \"C\" = $6";
 /// For a key that PostgreSQL might be unable to convert to the database encoding.
 const CONVERTED_KEY_MATCHES: &str = "convert_to(m.routing_key, 'UTF8') = $7";
 
@@ -101,13 +104,14 @@ struct SqlFilter {
 impl SqlFilter {
     fn new(filter: &RecordFilter, encoding: Encoding) -> SqlFilter {
         let mut sql = SqlFilter { key: filter.key.clone(), contains: filter.contains.clone(), ..SqlFilter::default() };
-        let mut conditions = Vec::new();
+        let (mut conditions, mut key_precheck) = (Vec::new(), None);
         if let Some(key) = &filter.key {
             let text = std::str::from_utf8(key).ok().filter(|text| !text.contains('\0'));
             sql.key_text = text.filter(|text| encoding.holds(text)).map(str::to_owned);
             let needs_conversion = text.is_some() && sql.key_text.is_none();
             let text_key_matches = if needs_conversion { CONVERTED_KEY_MATCHES } else { TEXT_KEY_MATCHES };
             conditions.push(KEY_MATCHES.replace("{text_key_matches}", text_key_matches));
+            key_precheck = Some(format!("{text_key_matches} OR {HAS_NO_TEXT_KEY}"));
         }
         if let Some((name, value)) = &filter.header {
             // The decoder derives the first two names from JSON that does not contain them.
@@ -127,6 +131,10 @@ impl SqlFilter {
         } else {
             format!("{IS_BATCH} OR {}", conditions.join(" AND "))
         };
+        // The only expression that a key search evaluates for most rows, so it has as few operators as possible.
+        if let Some(precheck) = key_precheck {
+            sql.condition = format!("CASE WHEN {precheck} THEN {} END", sql.condition);
+        }
         sql
     }
 }
