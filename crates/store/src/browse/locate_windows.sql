@@ -5,11 +5,12 @@
 SELECT w.window_end, coalesce(top.seq, {window_last}) AS top_seq
   FROM unnest($2::int[], $3::bigint[], $4::bigint[], $5::bigint[]) WITH ORDINALITY r(partition_id, first_seq, last_seq, proposed, n)
  CROSS JOIN LATERAL (
-       SELECT {further}(r.proposed, coalesce(
+       SELECT CASE WHEN r.proposed = {range_end} THEN r.proposed ELSE {further}(r.proposed, coalesce(
                 (SELECT m.enqueue_seq FROM {message} m
                   WHERE m.topic_id = $1 AND m.partition_id = r.partition_id AND m.enqueue_seq BETWEEN r.first_seq AND r.last_seq
                   ORDER BY m.enqueue_seq {order} OFFSET $6 LIMIT 1),
-                {range_end})) AS window_end
+                {range_end})) END AS window_end
+       -- OFFSET keeps the planner from repeating the lookup for each use of window_end.
        OFFSET 0) w
   LEFT JOIN LATERAL (
        SELECT m.enqueue_seq AS seq, {first_seq} AS first_seq FROM {message} m

@@ -12,7 +12,7 @@ const FIRST_SPAN: usize = 4_096;
 /// A substring search reads every payload, and their size is not known in advance.
 const FIRST_SUBSTRING_SPAN: usize = 256;
 const MAX_SPAN: usize = 1 << 21;
-const MAX_GROWTH: f64 = 8.0;
+const MAX_GROWTH: f64 = 16.0;
 const TIMEOUT_DIVISOR: usize = 16;
 
 const MAX_ROWS: usize = 8_192;
