@@ -14,6 +14,7 @@ pub(crate) mod group_details;
 pub(crate) mod groups;
 mod listing;
 pub(crate) mod offsets;
+mod partitioner;
 pub(crate) mod produce;
 pub(crate) mod progress;
 pub(crate) mod queues;

@@ -18,7 +18,7 @@ pub struct ConsoleConfig {
 
     /// Maximum number of concurrent record searches
     ///
-    /// The console opens up to this many PostgreSQL connections, and two for browsing, in addition to
+    /// Each search uses up to two PostgreSQL connections, and browsing uses two more, in addition to
     /// `--db-max-connections`.
     #[arg(long, default_value_t = 2, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=64))]
     pub console_max_searches: u32,
@@ -52,7 +52,7 @@ impl ConsoleConfig {
 
     /// The size of the pool for reading records.
     pub(crate) fn connections(&self) -> u32 {
-        self.console_max_searches + Self::MAX_PAGE_READS
+        2 * self.console_max_searches + Self::MAX_PAGE_READS
     }
 }
 

@@ -1,7 +1,6 @@
 //! Validates record batches and queues them for the store's writers.
 
 mod failure;
-mod partitioner;
 mod prepare;
 mod record;
 mod schema_decoder;

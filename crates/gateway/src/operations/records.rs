@@ -9,11 +9,15 @@ use store::{
 };
 use wire::ErrorCode;
 
-use super::caller::Caller;
+use super::{caller::Caller, partitioner};
 use crate::{acl::Operation, error::Refusal};
 
 /// The size of the records in one page, unless the first is larger.
 const MAX_PAGE_BYTES: usize = 4 * 1024 * 1024;
+const MIN_RANGES_TO_PRIORITIZE: usize = 5;
+const MIN_OFFSETS_TO_PRIORITIZE: i64 = 1_000_000;
+/// Only a page of very large records needs more than one scan.
+const MAX_SCANS_FOR_SQL: usize = 16;
 const TIME_SLICE: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,7 +73,9 @@ impl RecordQuery<'_> {
 /// Returns the next page. Needs READ on the topic, and reads as the caller's database role if it has one.
 pub(crate) async fn read(caller: Caller<'_>, query: &RecordQuery<'_>) -> Result<RecordPage, Refusal> {
     let (topic, ranges) = plan(caller, query).await?;
-    let Scan { mut records, ranges: left } = scan(caller, &topic, query, ranges.clone()).await?;
+    let (next, deferred) = prioritize(&topic, query, &ranges);
+    let Scan { mut records, ranges: mut left } = scan(caller, &topic, query, next).await?;
+    left.extend(deferred);
     let (remaining, is_tail) = (length(&left), query.start == Start::Tail);
     let scanned = length(&ranges) - remaining;
     if is_tail && !query.is_search() {
@@ -86,6 +92,20 @@ pub(crate) async fn read(caller: Caller<'_>, query: &RecordQuery<'_>) -> Result<
     let open: Vec<_> = left.into_iter().filter(|range| is_tail || range.from < range.until).collect();
     let cursor = (is_tail || !open.is_empty()).then(|| cursor::encode(&topic, &open));
     Ok(RecordPage { records, cursor, scanned, remaining, skipped: 0 })
+}
+
+/// Separates the ranges to scan next from those that can wait. A long search for a key begins in the partitions to which
+/// clients hash it. The key can also be in any other, because a producer may choose the partition.
+fn prioritize(topic: &Topic, query: &RecordQuery<'_>, ranges: &[ScanRange]) -> (Vec<ScanRange>, Vec<ScanRange>) {
+    let is_long = ranges.len() >= MIN_RANGES_TO_PRIORITIZE && length(ranges) >= MIN_OFFSETS_TO_PRIORITIZE;
+    if let Some(key) = query.filter.key.as_deref().filter(|_| is_long && query.start != Start::Tail) {
+        let likely = partitioner::candidates(topic, key);
+        let (next, deferred): (Vec<_>, Vec<_>) = ranges.iter().partition(|range| likely.contains(&range.partition));
+        if length(&next) > 0 {
+            return (next, deferred);
+        }
+    }
+    (ranges.to_vec(), Vec::new())
 }
 
 /// A statement that selects the query's records. Needs READ on the topic.
@@ -107,9 +127,6 @@ pub(crate) async fn as_sql(caller: Caller<'_>, query: &RecordQuery<'_>) -> Resul
     }
     Ok(caller.shared.store.browser.as_sql(&topic.name, &ranges, query.direction(), &query.filter, query.limit))
 }
-
-/// Only a page of very large records needs more than one scan.
-const MAX_SCANS_FOR_SQL: usize = 16;
 
 /// Needs READ on the topic.
 pub(super) async fn read_one(

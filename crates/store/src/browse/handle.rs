@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Instant};
 use super::{
     pace::Pace,
     page::{Capacity, Page},
+    parallel,
     range::ScanRange,
     request::{Scan, ScanRequest},
     scanner::Scanner,
@@ -28,7 +29,8 @@ impl Browser {
     /// which the caller continues. Every call advances a range unless all are empty, but it may return no records.
     ///
     /// The records of a partition are in offset order. Without a filter, the partitions are merged by timestamp across
-    /// calls; with a filter, only within a call. Records that cannot be decoded are skipped and logged.
+    /// calls; with a filter, only within a call. Records that cannot be decoded are skipped and logged. A large
+    /// search uses two connections.
     ///
     /// The future may be dropped at any time.
     ///
@@ -40,7 +42,15 @@ impl Browser {
         if request.ranges.iter().all(ScanRange::is_empty) {
             return Ok(Scan { records: Vec::new(), ranges: request.ranges });
         }
-        let mut scanner = self.scanner(&request).await?;
+        let Some([first, second]) = parallel::split(&request) else {
+            return Box::pin(self.scan_serially(&request)).await;
+        };
+        let scans = tokio::join!(Box::pin(self.scan_serially(&first)), Box::pin(self.scan_serially(&second)));
+        Ok(parallel::join(&first, [scans.0?, scans.1?]))
+    }
+
+    async fn scan_serially(&self, request: &ScanRequest<'_>) -> Result<Scan, StoreError> {
+        let mut scanner = self.scanner(request).await?;
         loop {
             scanner.session.begin(scanner.pace.statement_timeout()).await?;
             let outcome = if request.filter.is_empty() { scanner.merge().await } else { scanner.search().await };

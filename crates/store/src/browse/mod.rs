@@ -11,6 +11,7 @@ mod handle;
 mod merge;
 mod pace;
 mod page;
+mod parallel;
 mod range;
 mod request;
 mod scanner;

@@ -7,11 +7,11 @@ use wire::{
     batch::{BatchBuilder, TimestampType},
 };
 
-use super::{ProducerFeatures, append, failure::Failure, partitioner};
+use super::{ProducerFeatures, append, failure::Failure};
 use crate::{
     acl::Operation,
     error::Refusal,
-    operations::{Caller, records, schema_id::Part, schemas},
+    operations::{Caller, partitioner, records, schema_id::Part, schemas},
     runtime::clock::now_ms,
 };
 

@@ -68,6 +68,41 @@ async fn the_statement_selects_the_records_of_its_query() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_long_search_finds_a_key_in_every_partition_and_in_its_own_first() {
+    let gateway = TestGateway::start_with(enable).await;
+    let api = Api::of(&gateway);
+    api.create_topic("t", 8);
+    // Wide gaps make the ranges long enough for two connections.
+    let rows = "INSERT INTO queue.metadata_queue_message (topic_id, partition_id, routing_key, enqueue_seq, payload) \
+        SELECT id, p, CASE n % 10 WHEN 0 THEN 'k' ELSE 'other' END, n * 10000 + 1, '' \
+        FROM queue.metadata_queue_topic, generate_series(0, 7) p, generate_series(0, 99) n";
+    run(&mut gateway.database().connection().await, rows).await;
+    let own = api.ok("POST /records", &record("t", "k"))["partition"].as_i64().unwrap();
+    for start in ["newest", "oldest"] {
+        let (mut query, mut found) = (json!({"topic": "t", "key": "k", "start": start, "limit": 7}), Vec::new());
+        while found.is_empty() || !query["cursor"].is_null() {
+            let page = api.ok("POST /records/query", &query);
+            let records = page["records"].as_array().unwrap();
+            assert!(records.len() <= 7);
+            let position = |one: &Value| {
+                (one["partition"].as_i64().unwrap(), one["offset"].as_str().unwrap().parse::<i64>().unwrap())
+            };
+            found.extend(records.iter().map(position));
+            query["cursor"] = page["cursor"].clone();
+        }
+        assert_eq!(found[..21].iter().filter(|(partition, _)| *partition == own).count(), 11, "{found:?}");
+        for partition in 0..8 {
+            let mut expected =
+                Vec::from_iter((0..10).map(|n| n * 100_000).chain((partition == own).then_some(990_001)));
+            if start == "newest" {
+                expected.reverse();
+            }
+            assert_eq!(Vec::from_iter(found.iter().filter(|one| one.0 == partition).map(|one| one.1)), expected);
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_tail_skips_a_backlog_and_follows_new_partitions() {
     let gateway = TestGateway::start_with(enable).await;
     let api = Api::of(&gateway);

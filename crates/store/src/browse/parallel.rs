@@ -1,0 +1,40 @@
+//! Divides a large search between two connections, because one PostgreSQL backend uses only one CPU.
+
+use super::{
+    page::{Capacity, Page},
+    range::ScanRange,
+    request::{Scan, ScanRequest},
+};
+
+/// The number of offsets from which the second connection is worth its cost.
+const MIN_OFFSETS: i64 = 200_000;
+
+/// Two requests with the same list of ranges, in each of which the other's ranges are empty.
+pub(super) fn split<'a>(request: &ScanRequest<'a>) -> Option<[ScanRequest<'a>; 2]> {
+    if request.filter.is_empty() || request.max_records < 2 {
+        return None;
+    }
+    let mut halves = [0, 1].map(|_| ScanRequest {
+        max_records: request.max_records / 2,
+        max_bytes: request.max_bytes / 2,
+        ..request.clone()
+    });
+    let mut offsets = [0_i64; 2];
+    for (index, range) in request.ranges.iter().enumerate() {
+        let smaller = usize::from(offsets[1] < offsets[0]);
+        offsets[smaller] = offsets[smaller].saturating_add(range.until.get() - range.from.get());
+        halves[1 - smaller].ranges[index].until = range.from;
+    }
+    offsets.iter().all(|count| *count >= MIN_OFFSETS / 2).then_some(halves)
+}
+
+/// Combines the results of the requests from [`split`].
+pub(super) fn join(first: &ScanRequest<'_>, scans: [Scan; 2]) -> Scan {
+    let remainder = |(index, requested): (usize, &ScanRange)| scans[usize::from(requested.is_empty())].ranges[index];
+    let ranges = first.ranges.iter().enumerate().map(remainder).collect();
+    let mut page = Page::new(scans.len(), Capacity { records: 0, bytes: 0 });
+    for (half, scan) in scans.into_iter().enumerate() {
+        scan.records.into_iter().for_each(|record| page.push(half, record));
+    }
+    Scan { records: page.into_records(first.direction), ranges }
+}
