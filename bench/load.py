@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import statistics
+from typing import Optional
 
 RESIDENT_LIMIT_MB = 300
 
@@ -73,7 +74,8 @@ class Row:
     figure: str
     value: float
     unit: str
-    limit: float
+    #: None if the figure has no target.
+    limit: Optional[float]
     at_least: bool
     behind: str
     peers: str = ""
@@ -160,6 +162,16 @@ class Sizes:
     sizing_batched_requests: int = 500
     sizing_single_requests: int = 2_000
     sizing_read_seconds: float = 0.5
+    #: In the small and in the large topic.
+    console_records: tuple = (10_000, 10_000_000)
+    console_page_rounds: int = 20
+    console_page_requests: int = 50
+    console_search_rounds: int = 3
+    #: In the small and in the large database.
+    console_topics: tuple = (100, 10_000)
+    console_list_rounds: int = 6
+    console_list_requests: int = 7
+    console_produce_rounds: int = 16
 
 
 #: `--quick`: to see that every load works.
@@ -177,7 +189,8 @@ QUICK = Sizes(
     network_operations=8, network_idle_seconds=2, history_records=20_000, append_rounds=2,
     bulk_rows_records=60_000, bulk_batches_records=200_000, bulk_large_records=20_000,
     replay_rows_records=50_000, replay_batches_records=200_000, sizing_batched_requests=100, sizing_single_requests=400,
-    sizing_read_seconds=0.2)
+    sizing_read_seconds=0.2, console_records=(10_000, 200_000), console_page_rounds=4, console_page_requests=20,
+    console_search_rounds=2, console_topics=(100, 1_000), console_list_rounds=2, console_list_requests=3, console_produce_rounds=2)
 
 #: `bench-smoke`: small enough for a debug build within a minute and a half.
 SMOKE = Sizes(wal_files=16, small_records=120_000, cold_records=150_000, producers=100, window_seconds=4, tail_seconds=6)

@@ -7,7 +7,7 @@ from load import QUICK, Sizes
 from report_sections import SECTIONS
 from report_tables import MISSING, NOISY, SYSTEMS, Results, Run, hardware, number, table
 
-MAX_NAMED_EXCEPTIONS = 2
+MAX_NAMED_EXCEPTIONS = 3
 INTRODUCTION = [
     "# Benchmark results",
     "<!-- Generated from results.json by bench/report.py. Do not edit. -->",
@@ -63,7 +63,8 @@ def comparability(runs: Results) -> str:
     if not others:
         return f"**All results come from revision {common[0]} on one [machine](#machines).** Each section comes from a single run."
     if len(others) <= MAX_NAMED_EXCEPTIONS:
-        return f"""**All results except {' and '.join(others)} come from revision {common[0]} on one [machine](#machines).** Each section
+        names = f"{', '.join(others[:-1])} and {others[-1]}" if len(others) > 1 else others[0]
+        return f"""**All results except {names} come from revision {common[0]} on one [machine](#machines).** Each section
         comes from a single run. Do not compare the values of an exception with those of other sections."""
     revisions, machines = (len(set(values)) for values in zip(*origins.values()))
     return f"""**The results come from {revisions} revision{'s' * (revisions > 1)} on {machines} machine{'s' * (machines > 1)}, so compare

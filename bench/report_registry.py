@@ -1,6 +1,7 @@
 """The sections of the schema registry loads on the benchmark page. See report_sections.py."""
 
 import math
+from typing import Optional
 
 from load import Found, Sizes
 from loads.schema_lookup import CONNECTIONS, HEALTH, LOOKUP
@@ -11,14 +12,14 @@ from report_queues import ratio
 from report_tables import MISSING, SYSTEMS, Run, cell, table
 
 
-def confidence_interval(run: Run, metric: str, lane: str, base: str) -> str:
+def confidence_interval(run: Run, metric: str, lane: str, base: str, base_metric: Optional[str] = None, decimals: int = 2) -> str:
     """The 95% interval of the median ratio, from order statistics. Fewer than six rounds have none."""
     found = Found(run["lanes"])
-    ratios = sorted(value / other for value, other in zip(found.values(lane, metric), found.values(base, metric)))
+    ratios = sorted(value / other for value, other in zip(found.values(lane, metric), found.values(base, base_metric or metric)))
     count, rank = len(ratios), 0
     while sum(math.comb(count, below) for below in range(rank + 1)) / 2 ** count <= 0.025:
         rank += 1
-    return f"{ratios[rank - 1]:.2f} to {ratios[-rank]:.2f}" if rank else MISSING
+    return f"{ratios[rank - 1]:.{decimals}f} to {ratios[-rank]:.{decimals}f}" if rank else MISSING
 
 
 def schema_lookup(run: Run, sizes: Sizes) -> list[str]:

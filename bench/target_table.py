@@ -2,7 +2,13 @@
 
 import loads
 from load import RESIDENT_LIMIT_MB, Found, Row, short
-from report_tables import Results, table
+from report_tables import MISSING, Results, table
+
+
+def verdict(row: Row) -> str:
+    if row.limit is None:
+        return MISSING
+    return "yes" if row.reached else "NO"
 
 
 def target_table(results: Results) -> str:
@@ -13,6 +19,6 @@ def target_table(results: Results) -> str:
         rows.append(Row(load="peak memory of all loads", figure=f"< {RESIDENT_LIMIT_MB} MB resident", value=peak, unit="MB",
                         limit=RESIDENT_LIMIT_MB, at_least=False, behind=f"in {name}, sampled every second"))
     # A row has no value if `--without kafka` skipped its lane.
-    cells = [[row.load, row.figure, f"{short(row.value)} {row.unit}", row.behind, row.peers, "yes" if row.reached else "NO"]
+    cells = [[row.load, row.figure, f"{short(row.value)} {row.unit}", row.behind, row.peers, verdict(row)]
              for row in rows if row.value is not None]
     return table(["Load", "Target", "Measured", "Details", "Peers (gateway's ratio)", "Target met"], cells, align="---")

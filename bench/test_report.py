@@ -96,7 +96,20 @@ class ReportTest(unittest.TestCase):
         self.results["soak"]["revision"] = "def"
         self.assertIn('**All results except "Soak" come from revision abc', page(self.results))
         self.results["idle"]["cores"] = self.results["memory"]["cores"] = 4
+        self.assertIn('except "Idle consumers", "Memory" and "Soak" come from', " ".join(page(self.results).split()))
+        self.results["compressed"]["cores"] = 4
         self.assertIn("**The results come from 2 revisions on 2 machines", page(self.results))
+
+    def test_console_ratios_compare_the_right_lanes_and_the_list_has_no_target(self):
+        lists = ("first_page_millis", "last_page_millis", "name_search_millis", "groups_millis", "overview_millis")
+        lanes = {"small topic": [{"page_millis": 2}], "large topic": [{"page_millis": 4}],
+                 "key search": [{"seconds": 2}], "kcat": [{"seconds": 20}], "content search": [{"seconds": 4}],
+                 "few topics": [dict.fromkeys(lists, 5)], "many topics": [dict.fromkeys(lists, 15)],
+                 "producers": [{"open_per_s": 980 + step, "closed_per_s": 1_000} for step in range(7)]}
+        results = {"console": {**self.results["produce-1k"], "lanes": lanes, "extra": {"kcat_version": "1.7.1"}}}
+        rows = [line.strip("| ").split(" | ") for line in target_table(results).splitlines() if line.startswith("| console")]
+        self.assertEqual([(row[2], row[-1]) for row in rows], [("2 ×", "NO"), ("10 ×", "yes"), ("3 ×", "–"), ("0.983 ×", "yes")])
+        self.assertIn("| 0.983 | 0.980 to 0.986 |", page(results))
 
     def test_a_backlog_is_not_presented_as_latency(self):
         run = {**self.results["end-to-end"], "lanes": {"gateway": [{"p50_ms": 2.58}], "kafka": [{"p50_ms": 2883}]}}

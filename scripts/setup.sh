@@ -127,6 +127,7 @@ need_bench() {
     need_build
     need_python
     need pgbench postgresql
+    need kcat kcat
     need javac default-jdk-headless
     need mvn maven
     need_header /usr/include/zstd.h libzstd-dev
