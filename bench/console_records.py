@@ -17,6 +17,9 @@ if TYPE_CHECKING:
 
 SMALL_TOPIC, LARGE_TOPIC = "small topic", "large topic"
 KEY_SEARCH, KCAT, CONTENT_SEARCH = "key search", "kcat", "content search"
+TUNED_KCAT = "tuned kcat"
+#: With its default queue limits, librdkafka stops fetching for a second whenever kcat falls behind.
+KCAT_SETTINGS = {KCAT: [], TUNED_KCAT: ["-X", "queued.min.messages=10000000", "-X", "queued.max.messages.kbytes=2000000"]}
 TOPIC = "events"
 SESSIONS = 2
 
@@ -66,9 +69,9 @@ def search(console: Console, condition: dict[str, str], key: str, records: int) 
     return {"seconds": seconds, "records_per_s": records / seconds, "requests": len(pages)}
 
 
-def kcat_and_grep(bootstrap: str, key: str, records: int) -> dict[str, float]:
+def kcat_and_grep(bootstrap: str, settings: list[str], key: str, records: int) -> dict[str, float]:
     started = time.perf_counter()
-    with subprocess.Popen(["kcat", "-b", bootstrap, "-t", TOPIC, "-C", "-e", "-q", "-f", r"%k\n"],
+    with subprocess.Popen(["kcat", "-b", bootstrap, *settings, "-t", TOPIC, "-C", "-e", "-q", "-f", r"%k\n"],
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE) as kcat:
         try:
             grep = subprocess.run(["grep", "-Fx", key], stdin=kcat.stdout, capture_output=True, text=True, timeout=600, check=False)
@@ -102,8 +105,8 @@ def prepared(bench: "Bench") -> Iterator[Measure]:
             consoles[lane] = stack.enter_context(console_on(bench, database))
 
         def measure(lane: str) -> dict[str, float]:
-            if lane == KCAT:
-                return kcat_and_grep(consoles[LARGE_TOPIC].gateway.bootstrap, key, records[LARGE_TOPIC])
+            if lane in KCAT_SETTINGS:
+                return kcat_and_grep(consoles[LARGE_TOPIC].gateway.bootstrap, KCAT_SETTINGS[lane], key, records[LARGE_TOPIC])
             if lane in conditions:
                 return search(consoles[LARGE_TOPIC], conditions[lane], key, records[LARGE_TOPIC])
             return newest_page(consoles[lane], records[lane], bench.sizes.console_page_requests)

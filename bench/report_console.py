@@ -3,7 +3,7 @@
 from console_client import PAGE_SIZE, PARTITIONS
 from console_lists import FEW_TOPICS, MANY_TOPICS, TOPICS_PER_GROUP
 from console_producers import BATCH_RECORDS, PRODUCERS, REFRESH_WINDOWS, TAIL_LIMIT, WINDOW_SECONDS
-from console_records import CONTENT_SEARCH, KCAT, KEY_SEARCH, LARGE_TOPIC, SMALL_TOPIC
+from console_records import CONTENT_SEARCH, KCAT, KEY_SEARCH, LARGE_TOPIC, SMALL_TOPIC, TUNED_KCAT
 from load import Found, Sizes
 from report_queues import ratio
 from report_registry import confidence_interval
@@ -33,14 +33,16 @@ def newest_page(run: Run, sizes: Sizes) -> list[str]:
 
 
 def searches(run: Run, sizes: Sizes) -> list[str]:
-    methods = {KCAT: "`kcat` and `grep`, by key", KEY_SEARCH: "Console, by key", CONTENT_SEARCH: "Console, by content"}
+    methods = {KCAT: "`kcat` and `grep`, by key", TUNED_KCAT: "The same with larger queues",
+               KEY_SEARCH: "Console, by key", CONTENT_SEARCH: "Console, by content"}
     rows = [[title, cell(run, lane, "seconds"), cell(run, lane, "records_per_s"), ratio(run, "seconds", KCAT, lane)]
             for lane, title in methods.items()]
     return [
         "### Search",
         f"""Each method scans all {sizes.console_records[1]:,} records of the large topic and must find the one matching record. The client
         follows the search's cursor to its end, as the browser does. The baseline is `kcat -C -e -q -f '%k\\n' | grep -Fx KEY` through the
-        same gateway, with kcat {run['extra']['kcat_version']} and its default settings. One unmeasured content search reads every row into
+        same gateway, with kcat {run['extra']['kcat_version']} and its default settings. Raising `queued.min.messages` and
+        `queued.max.messages.kbytes` keeps kcat from pausing its fetches. One unmeasured content search reads every row into
         the caches, and then the methods take turns for {sizes.console_search_rounds} rounds.""",
         table(["Method", "Time (s)", "Records/s", "Speed relative to `kcat`"], rows),
     ]

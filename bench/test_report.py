@@ -104,6 +104,7 @@ class ReportTest(unittest.TestCase):
         lists = ("first_page_millis", "last_page_millis", "name_search_millis", "groups_millis", "overview_millis")
         lanes = {"small topic": [{"page_millis": 2}], "large topic": [{"page_millis": 4}],
                  "key search": [{"seconds": 2}], "kcat": [{"seconds": 20}], "content search": [{"seconds": 4}],
+                 "tuned kcat": [{"seconds": 10}],
                  "few topics": [dict.fromkeys(lists, 5)], "many topics": [dict.fromkeys(lists, 15)],
                  "producers": [{"open_per_s": 980 + step, "closed_per_s": 1_000} for step in range(7)]}
         results = {"console": {**self.results["produce-1k"], "lanes": lanes, "extra": {"kcat_version": "1.7.1"}}}

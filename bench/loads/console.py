@@ -10,7 +10,7 @@ import console_records
 from console_client import Measure
 from console_lists import FEW_TOPICS, MANY_TOPICS
 from console_producers import PRODUCERS
-from console_records import CONTENT_SEARCH, KCAT, KEY_SEARCH, LARGE_TOPIC, SMALL_TOPIC
+from console_records import CONTENT_SEARCH, KCAT, KEY_SEARCH, LARGE_TOPIC, SMALL_TOPIC, TUNED_KCAT
 from load import Found, Load, Row, Sizes, milliseconds, short, thousands
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ PAGE_LIMIT, SEARCH_LIMIT, PRODUCE_LIMIT = 1.5, 5, 0.97
 
 Setup = Callable[["Bench"], contextlib.AbstractContextManager[Measure]]
 SETUPS: dict[str, Setup] = {
-    **dict.fromkeys((SMALL_TOPIC, LARGE_TOPIC, KEY_SEARCH, KCAT, CONTENT_SEARCH), console_records.prepared),
+    **dict.fromkeys((SMALL_TOPIC, LARGE_TOPIC, KEY_SEARCH, KCAT, TUNED_KCAT, CONTENT_SEARCH), console_records.prepared),
     **dict.fromkeys((FEW_TOPICS, MANY_TOPICS), console_lists.prepared),
     PRODUCERS: console_producers.prepared,
 }
@@ -28,7 +28,8 @@ SETUPS: dict[str, Setup] = {
 
 def schedule(sizes: Sizes) -> list[list[str]]:
     """The lanes of each round. The parts follow each other, and each reverses its lanes in every other round."""
-    parts = [([SMALL_TOPIC, LARGE_TOPIC], sizes.console_page_rounds), ([KCAT, KEY_SEARCH, CONTENT_SEARCH], sizes.console_search_rounds),
+    parts = [([SMALL_TOPIC, LARGE_TOPIC], sizes.console_page_rounds),
+             ([KCAT, TUNED_KCAT, KEY_SEARCH, CONTENT_SEARCH], sizes.console_search_rounds),
              ([FEW_TOPICS, MANY_TOPICS], sizes.console_list_rounds), ([PRODUCERS], sizes.console_produce_rounds)]
     return [lanes[::-1 if number % 2 else 1] for lanes, rounds in parts for number in range(rounds)]
 
