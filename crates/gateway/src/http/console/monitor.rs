@@ -7,7 +7,7 @@ use std::{
 };
 
 use serde::Serialize;
-use store::{Lag, StoreError, Usage};
+use store::{Lag, ServerLoad, StoreError, Usage};
 use tokio::time::sleep;
 
 use super::{cached::Cached, state::Console};
@@ -54,6 +54,8 @@ pub(super) struct Monitor {
     /// `None` if the last reading failed.
     latest_lag: Mutex<Option<LagTotals>>,
     lag: Cached<LagTotals>,
+    /// Never cached, so that an outage shows immediately, but queried for one request at a time.
+    server_load: tokio::sync::Mutex<()>,
     topic_counts: Cached<(usize, i64)>,
     usage: Cached<Arc<Usage>>,
     findings: Cached<Arc<[Finding]>>,
@@ -127,6 +129,11 @@ impl Monitor {
         let totals = self.lag.get(max_age, load).await;
         *lock(&self.latest_lag) = totals.as_ref().ok().copied();
         totals
+    }
+
+    pub(super) async fn server_load(&self, shared: &Shared) -> Result<ServerLoad, StoreError> {
+        let _turn = self.server_load.lock().await;
+        shared.store.schema.server_load().await
     }
 
     /// The numbers of topics and partitions.

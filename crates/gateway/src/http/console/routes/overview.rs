@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use axum::{Extension, Json};
+use futures::future::BoxFuture;
 use serde_json::{Value, json};
-use store::{ReplicaState, ServerLoad, Usage};
+use store::{ReplicaState, ServerLoad, StoreError, Usage};
 use tokio::{sync::oneshot, time::timeout};
 
 use crate::{
@@ -15,27 +16,18 @@ use crate::{
 
 /// The overview is most needed while PostgreSQL does not respond, so it does not wait longer.
 const DATABASE_TIME: Duration = Duration::from_secs(4);
-
-#[derive(Default)]
-struct FromDatabase {
-    cluster_id: Option<String>,
-    topics: Option<(usize, i64)>,
-    groups: Option<usize>,
-    postgres: Value,
-}
+const BACKGROUND_TIME: Duration = Duration::from_secs(60);
 
 pub(super) async fn overview(Extension(user): Extension<User>) -> Reply {
     user.caller().require(Operation::Describe, Resource::Cluster)?;
     let Console { shared, monitor, .. } = &*user.console;
-    let (sender, queried) = oneshot::channel();
-    let console = user.console.clone();
-    shared.shutdown.spawn(async move {
-        tokio::select! {
-            found = query(&console) => drop(sender.send(found)),
-            () = console.shared.shutdown.draining() => {}
-        }
-    });
-    let found = timeout(DATABASE_TIME, queried).await.ok().and_then(|found| found.ok()?).unwrap_or_default();
+    let (load, cluster_id, topics, lag, usage) = tokio::join!(
+        query(&user, |console| Box::pin(console.monitor.server_load(&console.shared))),
+        query(&user, |console| Box::pin(console.shared.cluster_id())),
+        query(&user, |console| Box::pin(console.monitor.topic_counts(&console.shared))),
+        query(&user, |console| Box::pin(console.monitor.lag(&console.shared))),
+        query(&user, |console| Box::pin(console.monitor.usage(&console.shared))),
+    );
     let leadership = shared.store.cluster.leadership();
     let gateways = leadership.iter().flat_map(|known| &known.leaders).map(|node| {
         let (address, is_self) = (format!("{}:{}", node.host, node.port), node.node_id == shared.config.node_id);
@@ -43,25 +35,29 @@ pub(super) async fn overview(Extension(user): Extension<User>) -> Reply {
     });
     Ok(Json(json!({
         "not_ready_reason": shared.why_not_ready(),
-        "cluster_id": found.cluster_id,
-        "topics": found.topics.map(|(topics, _)| topics),
-        "partitions": found.topics.map(|(_, partitions)| partitions),
-        "groups": found.groups,
+        "cluster_id": cluster_id,
+        "topics": topics.map(|(topics, _)| topics),
+        "partitions": topics.map(|(_, partitions)| partitions),
+        "groups": lag.map(|lag| lag.groups),
         "gateways": Value::from_iter(gateways),
-        "postgres": found.postgres,
+        "postgres": load.map(|load| postgres_json(shared, &load, usage.as_deref())),
         "samples": monitor.samples(),
     })))
 }
 
-async fn query(Console { shared, monitor, requests, .. }: &Console) -> Option<FromDatabase> {
-    let _permit = timeout(DATABASE_TIME, requests.acquire()).await.ok()?;
-    let load = shared.store.schema.server_load().await.ok()?;
-    Some(FromDatabase {
-        cluster_id: shared.cluster_id().await.ok(),
-        topics: monitor.topic_counts(shared).await.ok(),
-        groups: monitor.lag(shared).await.ok().map(|lag| lag.groups),
-        postgres: postgres_json(shared, &load, monitor.usage(shared).await.ok().as_deref()),
-    })
+/// `None` if the query fails or is slow. A slow one continues for a while, so that the next request finds it cached.
+async fn query<T: Send + 'static>(
+    user: &User,
+    load: fn(&Console) -> BoxFuture<'_, Result<T, StoreError>>,
+) -> Option<T> {
+    let (console, (sender, loaded)) = (user.console.clone(), oneshot::channel());
+    user.console.shared.shutdown.spawn(async move {
+        tokio::select! {
+            result = timeout(BACKGROUND_TIME, load(&console)) => drop(sender.send(result)),
+            () = console.shared.shutdown.draining() => {}
+        }
+    });
+    timeout(DATABASE_TIME, loaded).await.ok()?.ok()?.ok()?.ok()
 }
 
 fn postgres_json(shared: &Shared, load: &ServerLoad, usage: Option<&Usage>) -> Value {
