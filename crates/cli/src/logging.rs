@@ -1,6 +1,6 @@
 //! The log, on standard error.
 
-use std::io::{IsTerminal, stderr};
+use std::io::{self, IsTerminal, Write, stderr};
 
 use clap::ValueEnum;
 use tracing::level_filters::LevelFilter;
@@ -60,10 +60,34 @@ fn log(
     // (tokio-rs/tracing issue 2519).
     let again = dynamic_filter_fn(|_, _| true).with_max_level_hint(LevelFilter::TRACE);
     let filter = filter.and(again);
-    let log = fmt::layer().with_writer(writer).with_ansi(with_colours);
+    let log = fmt::layer().with_writer(OneLine(writer)).with_ansi(with_colours);
     match format {
         LogFormat::Text => log.with_filter(filter).boxed(),
         LogFormat::Json => log.json().flatten_event(true).with_filter(filter).boxed(),
+    }
+}
+
+/// Escapes line breaks within an event, so that a name from a client cannot forge a log line.
+struct OneLine<W>(W);
+
+impl<'w, M: MakeWriter<'w>> MakeWriter<'w> for OneLine<M> {
+    type Writer = OneLine<M::Writer>;
+
+    fn make_writer(&'w self) -> Self::Writer {
+        OneLine(self.0.make_writer())
+    }
+}
+
+impl<W: Write> Write for OneLine<W> {
+    /// The formatting layer writes each event with one call.
+    fn write(&mut self, event: &[u8]) -> io::Result<usize> {
+        let text = String::from_utf8_lossy(event.strip_suffix(b"\n").unwrap_or(event));
+        let line = text.replace('\n', "\\n").replace('\r', "\\r") + "\n";
+        self.0.write_all(line.as_bytes()).map(|()| event.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
     }
 }
 
@@ -75,6 +99,20 @@ mod tests {
     };
 
     use super::*;
+
+    #[test]
+    fn a_name_cannot_begin_a_line() {
+        let (mut written, writer) = pipe().unwrap();
+        let log = log(LogFormat::Text, EnvFilter::new("info"), Arc::new(writer), false);
+        let guard = tracing_subscriber::registry().with(log).set_default();
+        let principal = "User:a\r\nINFO audit: forged";
+        tracing::info!(%principal, "created by {principal}");
+        drop(guard);
+        let mut text = String::new();
+        written.read_to_string(&mut text).unwrap();
+        assert_eq!(text.split_terminator(['\r', '\n']).count(), 1, "{text}");
+        assert!(text.ends_with("\\nINFO audit: forged\n"), "{text}");
+    }
 
     #[test]
     fn a_question_about_something_else_hides_no_line() {
