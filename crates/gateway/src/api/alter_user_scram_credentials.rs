@@ -28,7 +28,7 @@ pub(super) async fn handle(
     _version: i16,
     request: &AlterUserScramCredentialsRequest,
 ) -> Result<AlterUserScramCredentialsResponse, ApiError> {
-    let admin = UserAdmin::authorize(ctx.caller())?;
+    let admin = UserAdmin::authorize(ctx.caller()).map_err(|refusal| refusal.code)?;
     let security = &ctx.shared.store.security;
     let there: BTreeSet<(String, i8)> = match request.deletions.is_empty() {
         true => BTreeSet::new(),

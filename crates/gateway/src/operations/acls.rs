@@ -1,10 +1,12 @@
 //! Lists, creates and deletes ACLs. A change applies to this gateway immediately, and to the others within a second.
 
+use std::net::IpAddr;
+
 use store::Acl;
 use tracing::info;
 use wire::ErrorCode;
 
-use super::caller::Caller;
+use super::{caller::Caller, users::MAX_NAME_BYTES};
 use crate::{
     acl::{CLUSTER_NAME, OPERATIONS, Operation, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES, Resource},
     error::{ApiError, Refusal},
@@ -47,6 +49,21 @@ pub(crate) async fn delete(caller: Caller<'_>, matches: impl Fn(&Acl) -> bool) -
         info!(target: "audit", ?acl, %peer, %principal, "ACL deleted");
     }
     Ok(acls)
+}
+
+/// Also rejects ACLs that Kafka's API accepts although they can match no client.
+pub(crate) fn validate_strictly(acl: &Acl) -> Result<(), Refusal> {
+    validate(acl)?;
+    let reason = if acl.host != "*" && acl.host.parse::<IpAddr>().is_err() {
+        "the host must be an IP address or *".to_owned()
+    } else if acl.principal.strip_prefix("User:").is_none_or(str::is_empty) {
+        "the principal must be User:NAME or User:*".to_owned()
+    } else if acl.principal.len().max(acl.resource_name.len()) > MAX_NAME_BYTES {
+        format!("the maximum length of a principal or a resource name is {MAX_NAME_BYTES} bytes")
+    } else {
+        return Ok(());
+    };
+    Err(Refusal::invalid_request(reason))
 }
 
 /// The rules of Kafka's `AclControlManager.validateNewAcl`.

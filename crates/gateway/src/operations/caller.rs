@@ -72,6 +72,10 @@ impl<'a> Caller<'a> {
         self.client().is_allowed(Operation::Describe, Resource::Topic(name))
     }
 
+    pub(super) fn may_describe_group(self, name: &str) -> bool {
+        self.client().is_allowed(Operation::Describe, Resource::Group(name))
+    }
+
     pub(crate) fn store_code(self, error: &StoreError) -> ErrorCode {
         store_error_code(error, self.unavailable)
     }

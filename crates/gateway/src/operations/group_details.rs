@@ -8,7 +8,6 @@ use wire::ErrorCode;
 
 use super::{
     caller::Caller,
-    groups::may_list,
     listing::{ListRequest, Listing},
     progress::Progress,
 };
@@ -102,7 +101,7 @@ impl GroupDetails {
     }
 }
 
-/// The groups that the caller may list, by name.
+/// The groups that the caller may describe, by name.
 pub(crate) async fn list(
     caller: Caller<'_>,
     request: &ListRequest,
@@ -116,7 +115,7 @@ pub(crate) async fn list(
     entries.retain(|entry| {
         request.matches(&entry.name)
             && filter.topic.is_none_or(|topic| reads(entry, topic))
-            && may_list(caller, &entry.name)
+            && caller.may_describe_group(&entry.name)
     });
     if filter.only_stuck {
         return Ok(

@@ -9,17 +9,12 @@ use crate::{
     error::ApiError,
 };
 
-/// Whether a list may include the group, which needs DESCRIBE on it or on the cluster.
-pub(super) fn may_list(caller: Caller<'_>, group: &str) -> bool {
-    let client = caller.client();
-    client.is_allowed(Operation::Describe, Resource::Cluster)
-        || client.is_allowed(Operation::Describe, Resource::Group(group))
-}
-
-/// The groups that this gateway coordinates.
+/// The groups that this gateway coordinates. Each needs DESCRIBE on the group or on the cluster.
 pub(crate) async fn list_coordinated(caller: Caller<'_>) -> Result<Vec<ListedGroup>, ApiError> {
     let mut groups = caller.shared.coordinator.list().await?;
-    groups.retain(|group| may_list(caller, &group.group_id));
+    if !caller.client().is_allowed(Operation::Describe, Resource::Cluster) {
+        groups.retain(|group| caller.may_describe_group(&group.group_id));
+    }
     Ok(groups)
 }
 

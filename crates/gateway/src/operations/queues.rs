@@ -5,7 +5,6 @@ use wire::ErrorCode;
 
 use super::{
     caller::Caller,
-    groups::may_list,
     listing::{ListRequest, Listing},
 };
 use crate::{
@@ -13,14 +12,14 @@ use crate::{
     error::Refusal,
 };
 
-/// The queues whose group the caller may list and whose topic it may describe, by group and topic.
+/// The queues whose group and topic the caller may describe, by group and topic.
 pub(crate) async fn list(caller: Caller<'_>, request: &ListRequest) -> Result<Listing<QueueDepth>, Refusal> {
     let groups = caller.shared.store.groups.directory(None).await?;
     let all =
         groups.iter().flat_map(|group| group.queue_topics.iter().map(|topic| (group.name.as_str(), topic.as_str())));
     let Listing { total, items: page } = request.page(all.filter(|(group, topic)| {
         (request.matches(group) || request.matches(topic))
-            && may_list(caller, group)
+            && caller.may_describe_group(group)
             && caller.may_describe_topic(topic)
     }));
     let mut names: Vec<&str> = page.iter().map(|(group, _)| *group).collect();
@@ -48,6 +47,10 @@ pub(crate) async fn dead_records(
 ) -> Result<Listing<DeadRecord>, Refusal> {
     caller.require(Operation::Describe, Resource::Group(group))?;
     let topic = caller.topic(Operation::Read, topic).await?;
+    let entry = caller.shared.store.groups.directory(Some(group)).await?.pop();
+    if !entry.is_some_and(|entry| entry.queue_topics.contains(&topic.name)) {
+        return Err(no_queue(group, &topic.name));
+    }
     let (total, mut items) =
         caller.shared.store.queues.dead_records(group, topic.id, request.skip, request.limit).await?;
     for record in &mut items {

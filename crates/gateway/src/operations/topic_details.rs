@@ -7,7 +7,6 @@ use wire::ErrorCode;
 
 use super::{
     caller::Caller,
-    groups::may_list,
     listing::{ListRequest, Listing},
     records::log_ends,
 };
@@ -16,7 +15,7 @@ use crate::{acl::Operation, error::Refusal};
 #[derive(Debug)]
 pub(crate) struct SizedTopic {
     pub(crate) topic: Arc<Topic>,
-    /// Has only the groups that the caller may list.
+    /// Has only the groups that the caller may describe.
     pub(crate) size: TopicSize,
 }
 
@@ -47,7 +46,7 @@ async fn measure(caller: Caller<'_>, topics: Vec<Arc<Topic>>) -> Result<Vec<Size
     let mut sizes: HashMap<_, _> = sizes.into_iter().map(|size| (size.name.clone(), size)).collect();
     let sized = topics.into_iter().filter_map(|topic| {
         let mut size = sizes.remove(&topic.name)?;
-        size.groups.retain(|group| may_list(caller, group));
+        size.groups.retain(|group| caller.may_describe_group(group));
         Some(SizedTopic { topic, size })
     });
     Ok(sized.collect())

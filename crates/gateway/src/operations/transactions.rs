@@ -42,9 +42,16 @@ pub(crate) async fn abort(caller: Caller<'_>, transactional_id: &str, producer: 
     authorize_abort(caller)?;
     let store = &caller.shared.store;
     let ended = || Refusal::new(ErrorCode::InvalidTxnState, "the transaction has already ended");
-    let found = store.transactions.describe(Some(&[transactional_id])).await?.pop();
-    let open =
-        found.filter(|one| one.state == TransactionState::Ongoing && one.producer == producer).ok_or_else(ended)?;
+    let unknown =
+        || Refusal::new(ErrorCode::ResourceNotFound, format!("transactional ID {transactional_id} does not exist"));
+    let open = store.transactions.describe(Some(&[transactional_id])).await?.pop().ok_or_else(unknown)?;
+    if open.state != TransactionState::Ongoing {
+        return Err(ended());
+    }
+    if open.producer != producer {
+        let message = "the open transaction has another producer ID or epoch, so it is not the one that you selected";
+        return Err(Refusal::new(ErrorCode::InvalidTxnState, message));
+    }
     let names: Vec<&str> = open.partitions.iter().map(|(topic, _)| topic.as_str()).collect();
     let topics = store.catalog.topics(&names).await?.into_iter().zip(&open.partitions);
     let keys: Vec<_> = topics.filter_map(|(topic, (_, index))| Some(PartitionKey::new(topic?.id, *index))).collect();

@@ -13,6 +13,9 @@ use crate::{
     error::{ApiError, Refusal},
 };
 
+/// Longer names may not fit in an index entry.
+pub(super) const MAX_NAME_BYTES: usize = 1_000;
+
 /// The user, mechanism and iteration count of each credential of these users or of all. Needs DESCRIBE on the cluster.
 pub(crate) async fn list(caller: Caller<'_>, users: Option<&[&str]>) -> Result<Vec<(String, String, u32)>, ApiError> {
     caller.client().authorize(Operation::Describe, Resource::Cluster)?;
@@ -24,11 +27,14 @@ pub(crate) struct UserAdmin<'a>(Caller<'a>);
 
 impl<'a> UserAdmin<'a> {
     /// Needs ALTER on the cluster.
-    pub(crate) fn authorize(caller: Caller<'a>) -> Result<Self, ErrorCode> {
-        caller.client().authorize(Operation::Alter, Resource::Cluster)?;
+    pub(crate) fn authorize(caller: Caller<'a>) -> Result<Self, Refusal> {
+        caller.require(Operation::Alter, Resource::Cluster)?;
         // A database role could create a user that is not subject to the role's privileges.
         match caller.session.principal().role() {
-            Some(_) => Err(ErrorCode::ClusterAuthorizationFailed),
+            Some(_) => Err(Refusal::new(
+                ErrorCode::ClusterAuthorizationFailed,
+                "a database role cannot change users, because they would bypass its privileges",
+            )),
             None => Ok(Self(caller)),
         }
     }
@@ -52,6 +58,11 @@ impl<'a> UserAdmin<'a> {
                 ErrorCode::UnacceptableCredential,
                 "the user name and the password must not be empty or contain NUL",
             ));
+        }
+        if password.is_some() && user.len() > MAX_NAME_BYTES {
+            return Err(Refusal::invalid_request(format!(
+                "the maximum length of a user name is {MAX_NAME_BYTES} bytes"
+            )));
         }
         if password.is_none() && self.0.shared.store.security.scram_users(Some(&[user])).await?.is_empty() {
             return Err(Refusal::new(ErrorCode::ResourceNotFound, format!("user {user} does not exist")));

@@ -28,7 +28,7 @@ use crate::{authentication::Session, error::Refusal, operations::Caller};
 /// How long a session's credentials count as verified for reads. Every change verifies them again.
 const VERIFIED_FOR: Duration = Duration::from_secs(10);
 /// How long a request waits for its turn.
-pub(super) const QUEUE_TIME: Duration = Duration::from_secs(15);
+pub(super) const QUEUE_TIME: Duration = Duration::from_secs(10);
 /// A cursor for 4,096 partitions fits.
 const MAX_READ_BODY_BYTES: usize = 1024 * 1024;
 const MAX_CHANGE_BODY_BYTES: usize = 16 * 1024 * 1024;
@@ -118,9 +118,25 @@ pub(super) async fn check(
     request: Request,
     next: Next,
 ) -> Result<Response> {
+    let response = admit_and_run(&console, class, peer, request, next);
+    if class == RouteClass::Change {
+        // A timeout would leave the outcome unknown.
+        return response.await;
+    }
+    let query_timeout = Duration::from_millis(console.shared.config.console.console_query_timeout_ms);
+    timeout(QUEUE_TIME + query_timeout, response).await.map_err(|_| busy())?
+}
+
+async fn admit_and_run(
+    console: &Arc<Console>,
+    class: RouteClass,
+    peer: SocketAddr,
+    request: Request,
+    next: Next,
+) -> Result<Response> {
     let is_change = class == RouteClass::Change;
     let (mut parts, body) = request.into_parts();
-    let user = User::authenticate(&console, peer, &parts.headers, !is_change).await?;
+    let user = User::authenticate(console, peer, &parts.headers, !is_change).await?;
     if is_change && console.shared.config.console.is_read_only() {
         return Err(ConsoleError::new(
             StatusCode::FORBIDDEN,

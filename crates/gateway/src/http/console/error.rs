@@ -45,6 +45,10 @@ impl ConsoleError {
         Self::new(StatusCode::NOT_FOUND, "NOT_FOUND", "no such route; see /console/api/v1/openapi.json")
     }
 
+    pub(super) fn wrong_method() -> Self {
+        Self { status: StatusCode::METHOD_NOT_ALLOWED, ..Self::invalid("this route does not support the method") }
+    }
+
     pub(super) fn is_unauthenticated(&self) -> bool {
         self.status == StatusCode::UNAUTHORIZED
     }

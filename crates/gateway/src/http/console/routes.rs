@@ -20,6 +20,7 @@ use axum::{
 
 use super::{
     access::{self, RouteClass},
+    error::ConsoleError,
     state::Console,
 };
 
@@ -65,4 +66,5 @@ pub(super) fn router(console: &Arc<Console>) -> Router<Arc<Console>> {
         .merge(reads.route_layer(guard(RouteClass::Read)))
         .merge(limited_reads.route_layer(guard(RouteClass::LimitedRead)))
         .merge(changes.route_layer(guard(RouteClass::Change)))
+        .method_not_allowed_fallback(async || ConsoleError::wrong_method())
 }

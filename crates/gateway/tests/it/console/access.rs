@@ -45,6 +45,7 @@ async fn read_only_mode_rejects_every_change_and_no_read() {
             assert_eq!(outcome, "403 READ_ONLY", "{line}");
         }
     }
+    assert_eq!(api.outcome("PUT /topics", &Value::Null), "405 INVALID_REQUEST");
     assert_eq!(api.outcome("GET /nothing", &Value::Null), "404 NOT_FOUND");
 }
 
@@ -156,6 +157,22 @@ async fn a_user_without_acls_can_do_and_see_nothing() {
             "{line}: {}",
             response.body
         );
+    }
+    for (resource_type, name) in [("CLUSTER", "kafka-cluster"), ("TOPIC", "t")] {
+        let mut other = acl.clone();
+        (other["resource_type"], other["resource_name"]) = (resource_type.into(), name.into());
+        admin.ok("POST /acls", &other);
+    }
+    for list in ["/groups", "/queues"] {
+        assert_eq!(bob.get(list)["total"], 0, "{list} has more than the names that ListGroups would return");
+    }
+    let mut on_topic = acl.clone();
+    on_topic["resource_type"] = "TOPIC".into();
+    admin.ok("POST /acls/delete", &on_topic);
+    for (field, mistake) in [("host", "gateway.example"), ("principal", "User:"), ("operation", "")] {
+        let mut wrong = acl.clone();
+        wrong[field] = mistake.into();
+        assert_eq!(admin.outcome("POST /acls", &wrong), "400 INVALID_REQUEST", "{field}");
     }
     admin.ok("POST /acls", &acl);
     let group = bob.get("/group?name=t");

@@ -95,7 +95,7 @@ impl Query {
             topic: &self.topic,
             partition: self.partition,
             start,
-            cursor: self.cursor.as_deref(),
+            cursor: self.cursor.as_deref().filter(|cursor| !cursor.is_empty()),
             limit,
             filter,
         })

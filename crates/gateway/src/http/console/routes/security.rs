@@ -80,7 +80,7 @@ pub(super) async fn create_acl(
     Body(AclJson(acl)): Body<AclJson>,
 ) -> Result<StatusCode> {
     user.audit(format!("{acl:?}"));
-    acls::validate(&acl)?;
+    acls::validate_strictly(&acl)?;
     acls::create(user.caller(), &[acl]).await?;
     Ok(StatusCode::NO_CONTENT)
 }
