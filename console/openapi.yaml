@@ -585,7 +585,7 @@ components:
         cluster_id: { type: [string, "null"] }
         topics: { type: [integer, "null"] }
         partitions: { type: [integer, "null"] }
-        groups: { type: [integer, "null"], description: The number of groups that have offsets. }
+        groups: { type: [integer, "null"] }
         gateways:
           type: array
           items:

@@ -1,7 +1,7 @@
 //! Samples throughput and lag for the overview's charts, and caches its other queries.
 
 use std::{
-    collections::{HashSet, VecDeque},
+    collections::VecDeque,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
@@ -41,8 +41,7 @@ pub(super) struct Sample {
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(super) struct LagTotals {
-    pub(super) groups: usize,
+struct LagTotals {
     records: f64,
     max_seconds: f64,
 }
@@ -57,6 +56,7 @@ pub(super) struct Monitor {
     /// Never cached, so that an outage shows immediately, but queried for one request at a time.
     server_load: tokio::sync::Mutex<()>,
     topic_counts: Cached<(usize, i64)>,
+    group_count: Cached<usize>,
     usage: Cached<Arc<Usage>>,
     findings: Cached<Arc<[Finding]>>,
 }
@@ -116,8 +116,9 @@ impl Monitor {
         lock(&self.samples).iter().cloned().collect()
     }
 
-    pub(super) async fn lag(&self, shared: &Shared) -> Result<LagTotals, StoreError> {
-        self.read_lag(shared, WATCHED_LAG_AGE).await
+    /// Makes the next samples more current.
+    pub(super) async fn refresh_lag(&self, shared: &Shared) -> Result<(), StoreError> {
+        self.read_lag(shared, WATCHED_LAG_AGE).await.map(drop)
     }
 
     async fn read_lag(&self, shared: &Shared, max_age: Duration) -> Result<LagTotals, StoreError> {
@@ -145,6 +146,10 @@ impl Monitor {
         self.topic_counts.get(Duration::ZERO, load).await
     }
 
+    pub(super) async fn group_count(&self, shared: &Shared) -> Result<usize, StoreError> {
+        self.group_count.get(Duration::ZERO, async { Ok(shared.store.groups.directory(None).await?.len()) }).await
+    }
+
     pub(super) async fn usage(&self, shared: &Shared) -> Result<Arc<Usage>, StoreError> {
         self.usage.get(USAGE_AGE, async { shared.store.schema.usage().await.map(Arc::new) }).await
     }
@@ -165,7 +170,6 @@ impl Monitor {
 
 fn totals(all: &[Lag]) -> LagTotals {
     LagTotals {
-        groups: all.iter().map(|lag| &lag.group).collect::<HashSet<_>>().len(),
         records: all.iter().fold(0.0, |sum, lag| sum + lag.records() as f64),
         max_seconds: all.iter().filter_map(|lag| lag.unread_for).max().unwrap_or_default().as_secs_f64(),
     }

@@ -21,12 +21,13 @@ const BACKGROUND_TIME: Duration = Duration::from_secs(60);
 pub(super) async fn overview(Extension(user): Extension<User>) -> Reply {
     user.caller().require(Operation::Describe, Resource::Cluster)?;
     let Console { shared, monitor, .. } = &*user.console;
-    let (load, cluster_id, topics, lag, usage) = tokio::join!(
+    let (load, cluster_id, topics, groups, usage, _) = tokio::join!(
         query(&user, |console| Box::pin(console.monitor.server_load(&console.shared))),
         query(&user, |console| Box::pin(console.shared.cluster_id())),
         query(&user, |console| Box::pin(console.monitor.topic_counts(&console.shared))),
-        query(&user, |console| Box::pin(console.monitor.lag(&console.shared))),
+        query(&user, |console| Box::pin(console.monitor.group_count(&console.shared))),
         query(&user, |console| Box::pin(console.monitor.usage(&console.shared))),
+        query(&user, |console| Box::pin(console.monitor.refresh_lag(&console.shared))),
     );
     let leadership = shared.store.cluster.leadership();
     let gateways = leadership.iter().flat_map(|known| &known.leaders).map(|node| {
@@ -38,7 +39,7 @@ pub(super) async fn overview(Extension(user): Extension<User>) -> Reply {
         "cluster_id": cluster_id,
         "topics": topics.map(|(topics, _)| topics),
         "partitions": topics.map(|(_, partitions)| partitions),
-        "groups": lag.map(|lag| lag.groups),
+        "groups": groups,
         "gateways": Value::from_iter(gateways),
         "postgres": load.map(|load| postgres_json(shared, &load, usage.as_deref())),
         "samples": monitor.samples(),
