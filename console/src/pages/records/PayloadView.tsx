@@ -35,7 +35,7 @@ export function PayloadView({ absent, payload, ...props }: Props<Payload> & { ab
 function Contents({ label, payload, fileName }: Props<NonNullable<Payload>>) {
   const [hex, setHex] = useState(payload.format === "binary");
   const bytes = useMemo(() => decodeBase64(payload.base64 ?? ""), [payload]);
-  const partial = hex ? bytes.length > MAX_HEX_BYTES : payload.text.length > MAX_CHARACTERS;
+  const partial = hex ? bytes.length > MAX_HEX_BYTES : payload.truncated || payload.text.length > MAX_CHARACTERS;
   return (
     <div className="payload">
       <div className="toolbar">
@@ -51,7 +51,12 @@ function Contents({ label, payload, fileName }: Props<NonNullable<Payload>>) {
           {payload.format !== "binary" && (
             <Segments label={`${label} view`} value={hex} options={VIEWS} onChange={setHex} />
           )}
-          <CopyButton small variant="quiet" text={payload.text} />
+          <CopyButton
+            small
+            variant="quiet"
+            text={payload.text}
+            denial={payload.truncated ? "This is too large to copy. Download it instead." : undefined}
+          />
           <Button small variant="quiet" onClick={() => download(`${fileName}-${label.toLowerCase()}.bin`, [bytes])}>
             Download
           </Button>

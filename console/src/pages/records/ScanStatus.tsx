@@ -41,6 +41,7 @@ export function ScanStatus({ scan, state }: { scan: RecordScan; state: ScanState
           {plural(records.length, "record")}
           {remaining > 0n && `, ${formatCount(remaining)} behind`}
         </span>
+        {state.skipped > 0n && <Badge tone="warning">Skipped {plural(state.skipped, "record")} to keep up</Badge>}
         {throttled}
       </div>
     );

@@ -60,6 +60,6 @@ function toLine(topic: string, { partition, offset, timestamp, key, value, heade
 
 function exported(payload: Payload) {
   if (!payload) return null;
-  const { format, text, base64, schema_id } = payload;
-  return { format, text: format === "binary" ? undefined : text, base64, schema_id };
+  const { format, text, truncated, base64, schema_id } = payload;
+  return { format, text: format === "binary" || truncated ? undefined : text, base64, schema_id };
 }

@@ -6,6 +6,7 @@ import { readPage } from "./query";
 
 const PAGE_SIZE = 50;
 export const TAIL_CAPACITY = 1000;
+const TAIL_PAGE_SIZE = 500;
 const TAIL_INTERVAL_MS = 1000;
 const OUTAGE_RETRY_MS = 2000;
 /** A search in a forgotten tab must not keep loading the database. */
@@ -15,6 +16,8 @@ export interface ScanState {
   status: "running" | "page-full" | "stopped" | "timed-out" | "failed" | "complete";
   records: KafkaRecord[];
   scanned: bigint;
+  /** The records that a tail passed over because they arrived faster than it polls. */
+  skipped: bigint;
   /** Undefined before the first response. */
   remaining?: bigint;
   throttled?: boolean;
@@ -23,7 +26,7 @@ export interface ScanState {
 
 /** Follows the cursor of one record query. It can be stopped and resumed without losing or repeating records. */
 export class RecordScan {
-  readonly state = new Store<ScanState>({ status: "running", records: [], scanned: 0n });
+  readonly state = new Store<ScanState>({ status: "running", records: [], scanned: 0n, skipped: 0n });
   readonly isTail: boolean;
   private cursor?: string;
   private wanted = PAGE_SIZE;
@@ -62,7 +65,7 @@ export class RecordScan {
 
   /** Retries during an outage. Returns undefined after a stop or any other error. */
   private async nextPage(signal: AbortSignal): Promise<RecordPage | undefined> {
-    const limit = this.isTail ? TAIL_CAPACITY : this.wanted - this.state.get().records.length;
+    const limit = this.isTail ? TAIL_PAGE_SIZE : this.wanted - this.state.get().records.length;
     for (;;) {
       try {
         return await readPage({ ...this.query, cursor: this.cursor, limit }, signal, () =>
@@ -93,6 +96,7 @@ export class RecordScan {
       status,
       records,
       scanned: previous.scanned + BigInt(page.scanned),
+      skipped: previous.skipped + BigInt(page.skipped),
       remaining: BigInt(page.remaining),
     });
   }
