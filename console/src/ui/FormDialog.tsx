@@ -40,7 +40,16 @@ export function FormDialog({ submitLabel, danger, disabled, submit, children, ..
         {mutation.error && <ErrorNotice error={mutation.error} />}
         <div className="dialog-actions">
           <Button onClick={dialog.onClose}>Cancel</Button>
-          <Button type="submit" variant={danger ? "danger" : "primary"} disabled={disabled} busy={mutation.isPending}>
+          <Button
+            type="submit"
+            variant={danger ? "danger" : "primary"}
+            disabled={disabled}
+            busy={mutation.isPending}
+            onClick={(event) => {
+              // The second click of a double click must not confirm a step that the user has not seen.
+              if (event.detail > 1) event.preventDefault();
+            }}
+          >
             {submitLabel}
           </Button>
         </div>
