@@ -46,7 +46,7 @@ export function ErrorText({ error }: { error: Error }) {
   return (
     <>
       <span className="sentence">{message}</span>{" "}
-      {error instanceof ApiError && error.code !== UNREACHABLE && <code className="error-code">{error.code}</code>}
+      {error instanceof ApiError && error.code !== UNREACHABLE && <code className="error-code">({error.code})</code>}
     </>
   );
 }

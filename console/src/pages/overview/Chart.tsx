@@ -14,6 +14,8 @@ export interface ChartDefinition {
 }
 
 const HEIGHT = 150;
+/** Keeps the ticks of an idle chart at whole numbers. */
+const MIN_RANGE = 4;
 
 /** A time series chart. Its legend shows the values under the pointer, or else the latest values. */
 export function Chart({ definition, samples }: { definition: ChartDefinition; samples: Sample[] }) {
@@ -78,7 +80,7 @@ function options(
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false } },
     hooks: { setCursor: [(chart) => onHover(chart.cursor.idx ?? null)] },
-    scales: { y: { range: (_chart, _min, max) => [0, Math.max(max * 1.1, 1)] } },
+    scales: { y: { range: (_chart, _min, max) => [0, Math.max(max * 1.1, MIN_RANGE)] } },
     axes: [
       {
         ...axis,

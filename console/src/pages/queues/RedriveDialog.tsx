@@ -37,7 +37,6 @@ export function RedriveDialog({ queue: { group, topic }, onClose }: { queue: Que
       title="Redrive dead records"
       submitLabel={dryRun.data ? `Redrive ${plural(count, "record")}` : "Redrive"}
       disabled={count === 0}
-      wide
       submit={submit}
       onClose={onClose}
     >
@@ -57,13 +56,21 @@ export function RedriveDialog({ queue: { group, topic }, onClose }: { queue: Que
             rows={[...OUTCOMES]}
             rowKey={(outcome) => outcome.field}
             columns={[
-              { header: "Expected outcome", cell: (outcome) => outcome.name },
+              {
+                header: "Expected outcome",
+                kind: "prose",
+                cell: (outcome) => (
+                  <>
+                    {outcome.name}
+                    <div className="hint">{outcome.effect}</div>
+                  </>
+                ),
+              },
               {
                 header: "Records",
                 kind: "number",
                 cell: (outcome) => <strong>{formatCount(counts[outcome.field])}</strong>,
               },
-              { header: "Effect", kind: "prose", cell: (outcome) => <span className="muted">{outcome.effect}</span> },
             ]}
           />
         )}
