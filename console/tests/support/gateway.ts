@@ -48,6 +48,10 @@ export class Gateway {
     child.stderr.setEncoding("utf8").on("data", (text: string) => (this.log += text));
     await once(child, "spawn");
     this.child = child;
+    // Playwright skips a fixture's teardown if an earlier teardown times out.
+    const kill = () => child.kill("SIGKILL");
+    process.once("exit", kill);
+    child.once("exit", () => process.off("exit", kill));
     const isReady = () =>
       fetch(`http://${this.http}/health/ready`).then(
         (response) => response.ok,
