@@ -12,6 +12,7 @@ use testkit::TestGateway;
 use super::{Api, enable, record};
 use crate::{
     roles::run,
+    share_groups::{heartbeat, join},
     two_gateways::{PATIENCE, Second, any_port},
 };
 
@@ -122,4 +123,26 @@ async fn sql_readers_and_pgqueue_workers_are_groups_too() {
         assert_eq!(api.get(&format!("/group?name={group}"))["summary"]["kind"], "sql");
     }
     assert_eq!(reset_to(&api, "missing", 0), "404 GROUP_ID_NOT_FOUND");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_share_group_is_reset_as_a_queue_once_it_is_empty() {
+    let gateway = TestGateway::start_with(|config| {
+        enable(config);
+        config.server.share_groups.group_share_assignment_interval_ms = 0;
+    })
+    .await;
+    let (api, mut client) = (Api::of(&gateway), gateway.client().await);
+    api.create_topic("t", 1);
+    for key in ["a", "b"] {
+        api.ok("POST /records", &record("t", key));
+    }
+    assert_eq!(client.call(1, join("g", "m", "t")).await.error_code, 0);
+    let group = api.get("/group?name=g");
+    assert_eq!((&group["summary"]["kind"], &group["members"][0]["id"]), (&json!("share"), &json!("m")));
+    assert_eq!(group["members"][0]["assignment"], json!([{"topic": "t", "partitions": [0]}]));
+    assert_eq!(reset_to(&api, "g", 1), "409 NON_EMPTY_GROUP");
+    assert_eq!(client.call(1, heartbeat("g", "m", -1)).await.error_code, 0);
+    assert_eq!(reset_to(&api, "g", 1), "204 OK");
+    assert_eq!(api.get("/queue?group=g&topic=t")["ready"], "1");
 }
