@@ -46,7 +46,7 @@ impl Browser {
             return Box::pin(self.scan_serially(&request)).await;
         };
         let scans = tokio::join!(Box::pin(self.scan_serially(&first)), Box::pin(self.scan_serially(&second)));
-        Ok(parallel::join(&first, [scans.0?, scans.1?]))
+        Ok(parallel::join(&request, &first, [scans.0?, scans.1?]))
     }
 
     async fn scan_serially(&self, request: &ScanRequest<'_>) -> Result<Scan, StoreError> {

@@ -28,13 +28,28 @@ pub(super) fn split<'a>(request: &ScanRequest<'a>) -> Option<[ScanRequest<'a>; 2
     offsets.iter().all(|count| *count >= MIN_OFFSETS / 2).then_some(halves)
 }
 
-/// Combines the results of the requests from [`split`].
-pub(super) fn join(first: &ScanRequest<'_>, scans: [Scan; 2]) -> Scan {
+/// Combines the results of the halves of `request`, of which `first` is the first.
+pub(super) fn join(request: &ScanRequest<'_>, first: &ScanRequest<'_>, scans: [Scan; 2]) -> Scan {
     let remainder = |(index, requested): (usize, &ScanRange)| scans[usize::from(requested.is_empty())].ranges[index];
-    let ranges = first.ranges.iter().enumerate().map(remainder).collect();
-    let mut page = Page::new(scans.len(), Capacity { records: 0, bytes: 0 });
+    let mut ranges: Vec<ScanRange> = first.ranges.iter().enumerate().map(remainder).collect();
+    let mut capacity = Capacity { records: request.max_records, bytes: request.max_bytes.max(1) };
+    let mut page = Page::new(scans.len(), capacity);
     for (half, scan) in scans.into_iter().enumerate() {
         scan.records.into_iter().for_each(|record| page.push(half, record));
     }
-    Scan { records: page.into_records(first.direction), ranges }
+    let mut records = page.into_records(request.direction);
+    // Each half may have exceeded its bytes with its last record. The surplus returns to the ranges.
+    let fitting = records.iter().take_while(|record| {
+        let fits = !capacity.is_exhausted();
+        capacity.consume(record.size());
+        fits
+    });
+    let fitting = fitting.count();
+    for record in records.split_off(fitting).iter().rev() {
+        let is_source = |range: &ScanRange| range.partition == record.partition && range.contains(record.offset);
+        if let Some(index) = request.ranges.iter().position(is_source) {
+            ranges[index].rewind_to(record.offset, request.direction);
+        }
+    }
+    Scan { records, ranges }
 }
