@@ -73,7 +73,7 @@ def context():
     """The build context has every source file and nothing else, and Cargo can resolve the build commands in it."""
     seen = set(parse("context", TOP))
     tracked = output(["git", "-C", TOP, "ls-files"]).splitlines()
-    pattern = r"Cargo\.|crates/[\w-]+/(src/|Cargo\.toml|build\.rs)|migrations/|docker/standalone/|compat-tests/[\w-]+/Cargo\.toml"
+    pattern = r"Cargo\.|crates/[\w-]+/(src/|assets/|Cargo\.toml|build\.rs)|migrations/|docker/standalone/|compat-tests/[\w-]+/Cargo\.toml"
     sources = {name for name in tracked if re.match(pattern, name)}
     assert sources <= seen, f"missing: {sorted(sources - seen)}"
     assert not (seen & set(tracked)) - sources, f"too much: {sorted((seen & set(tracked)) - sources)}"
