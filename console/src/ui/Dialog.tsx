@@ -37,7 +37,7 @@ export function Dialog({ title, wide, onClose, children }: DialogProps) {
   );
 }
 
-/** A button that opens a dialog. The dialog is mounted anew each time, which resets its fields. */
+/** A button that opens a dialog. The dialog is remounted each time, which resets its fields. */
 export function DialogButton({ dialog, ...props }: ButtonProps & { dialog: (close: () => void) => ReactNode }) {
   const [open, setOpen] = useState(false);
   return (

@@ -1,12 +1,9 @@
 //! `users`: who may log in with SCRAM or PLAIN, for the first of them and where no Kafka tools are at hand.
 
-use std::{
-    io::{self, IsTerminal},
-    num::NonZeroU32,
-};
+use std::io::{self, IsTerminal};
 
 use gateway::ScramMechanism;
-use store::{ScramChange, Security};
+use store::Security;
 
 use crate::{
     failure::Failure,
@@ -38,13 +35,7 @@ async fn change(security: &Security, user: &str, password: Option<&str>, iterati
     if password.is_none() && security.scram_users(Some(&[user])).await.map_err(Failure::failed)?.is_empty() {
         return Err(Failure::failed(format!("cannot delete user {user:?}: the user does not exist")));
     }
-    let iterations = NonZeroU32::new(iterations).unwrap_or(NonZeroU32::MIN);
-    // For both, so that every client finds the one that it has.
-    let changes = ScramMechanism::ALL.map(|mechanism| ScramChange {
-        user: user.to_owned(),
-        mechanism: mechanism.name(),
-        credential: password.map(|password| mechanism.credential(password, iterations)),
-    });
+    let changes = ScramMechanism::password_changes(user, password, iterations);
     security.change_scram_credentials(&changes).await.map_err(Failure::failed)
 }
 

@@ -16,7 +16,7 @@ export interface ScanState {
   status: "running" | "page-full" | "stopped" | "timed-out" | "failed" | "complete";
   records: KafkaRecord[];
   scanned: bigint;
-  /** The records that a tail passed over because they arrived faster than it polls. */
+  /** The records that a tail skipped because they arrived faster than it polls. */
   skipped: bigint;
   /** Undefined before the first response. */
   remaining?: bigint;

@@ -4,7 +4,7 @@ use std::num::NonZeroU32;
 
 use rand::Rng;
 use ring::{digest, hmac, pbkdf2};
-use store::ScramCredential;
+use store::{ScramChange, ScramCredential};
 
 /// How often a password is hashed (Kafka: `ScramMechanism`, `ScramControlManager`).
 pub const ITERATIONS: std::ops::RangeInclusive<u32> = 4_096..=16_384;
@@ -23,6 +23,16 @@ pub enum ScramMechanism {
 }
 
 impl ScramMechanism {
+    /// The changes that set a user's password for every mechanism, or that delete the user if `password` is `None`.
+    pub fn password_changes(user: &str, password: Option<&str>, iterations: u32) -> [ScramChange; 2] {
+        let iterations = NonZeroU32::new(iterations).unwrap_or(NonZeroU32::MIN);
+        Self::ALL.map(|mechanism| ScramChange {
+            user: user.to_owned(),
+            mechanism: mechanism.name(),
+            credential: password.map(|password| mechanism.credential(password, iterations)),
+        })
+    }
+
     pub const ALL: [Self; 2] = [Self::Sha256, Self::Sha512];
 
     #[must_use]

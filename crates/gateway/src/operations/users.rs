@@ -1,7 +1,5 @@
 //! Lists and changes SCRAM credentials.
 
-use std::num::NonZeroU32;
-
 use store::{ScramChange, StoreError};
 use tracing::info;
 use wire::ErrorCode;
@@ -67,12 +65,6 @@ impl<'a> UserAdmin<'a> {
         if password.is_none() && self.0.shared.store.security.scram_users(Some(&[user])).await?.is_empty() {
             return Err(Refusal::new(ErrorCode::ResourceNotFound, format!("user {user} does not exist")));
         }
-        let iterations = NonZeroU32::new(DEFAULT_ITERATIONS).unwrap_or(NonZeroU32::MIN);
-        let changes = ScramMechanism::ALL.map(|mechanism| ScramChange {
-            user: user.to_owned(),
-            mechanism: mechanism.name(),
-            credential: password.map(|password| mechanism.credential(password, iterations)),
-        });
-        Ok(self.apply(&changes).await?)
+        Ok(self.apply(&ScramMechanism::password_changes(user, password, DEFAULT_ITERATIONS)).await?)
     }
 }

@@ -21,6 +21,16 @@ impl Capacity {
         self.records == 0 || self.bytes == 0
     }
 
+    /// The number of leading items with these sizes that can be added.
+    pub(super) fn count_fitting(mut self, sizes: impl Iterator<Item = usize>) -> usize {
+        let fitting = sizes.take_while(|bytes| {
+            let fits = !self.is_exhausted();
+            self.consume(*bytes);
+            fits
+        });
+        fitting.count()
+    }
+
     pub(super) fn consume(&mut self, bytes: usize) {
         self.records = self.records.saturating_sub(1);
         self.bytes = self.bytes.saturating_sub(bytes);

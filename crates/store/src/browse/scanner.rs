@@ -54,13 +54,8 @@ impl Scanner<'_> {
         capacity: Capacity,
         deadline: Option<Instant>,
     ) -> Result<Vec<RowRecords>, ScanError> {
-        let mut statement_capacity = Capacity { records: self.pace.rows(), bytes: self.pace.load_bytes() };
-        let fitting = candidates.iter().take_while(|candidate| {
-            let fits = !statement_capacity.is_exhausted();
-            statement_capacity.consume(candidate.bytes);
-            fits
-        });
-        let candidates = &candidates[..fitting.count()];
+        let statement_capacity = Capacity { records: self.pace.rows(), bytes: self.pace.load_bytes() };
+        let candidates = &candidates[..statement_capacity.count_fitting(candidates.iter().map(|row| row.bytes))];
         let targets = column(candidates, |row| RowTarget { range: self.ranges[row.range], offset: row.seq.offset() });
         let statement = self
             .statements

@@ -12,6 +12,7 @@ use tokio::time::sleep;
 
 use super::{cached::Cached, state::Console};
 use crate::{
+    background::until_the_end,
     operations::{
         Shared,
         diagnostics::{self, Finding},
@@ -62,13 +63,9 @@ pub(super) struct Monitor {
 }
 
 pub(super) fn start(console: &Arc<Console>) {
-    let (console, shutdown) = (console.clone(), console.shared.shutdown.clone());
-    console.shared.shutdown.clone().spawn(async move {
-        tokio::select! {
-            () = sample(&console) => {}
-            () = follow_lag(&console) => {}
-            () = shutdown.ending() => {}
-        }
+    let (shared, console) = (&console.shared, console.clone());
+    until_the_end(shared, async move {
+        tokio::join!(sample(&console), follow_lag(&console));
     });
 }
 

@@ -7,11 +7,11 @@ use crate::error::{append_error_code, batch_error_code};
 /// The maximum number of rejected records that a failure lists.
 pub(super) const MAX_RECORD_ERRORS: usize = 100;
 
-/// Why a partition's batch is not stored, as the client is told.
+/// Why a partition's batch was rejected, as reported to the client.
 pub(crate) struct Failure {
     pub(crate) code: ErrorCode,
     pub(crate) message: Option<String>,
-    /// Index of each refused record within its batch.
+    /// Index of each rejected record within its batch.
     pub(crate) records: Vec<(i32, StrBytes)>,
 }
 
@@ -30,7 +30,7 @@ impl From<BatchError> for Failure {
 impl Failure {
     pub(crate) fn not_stored(error: &AppendError, unavailable: ErrorCode) -> Failure {
         let code = append_error_code(error, unavailable);
-        // Of Postgres' words only those that tell the producer what is wrong with its records.
+        // PostgreSQL's message is returned only if it explains what is wrong with the records.
         let message = (code == ErrorCode::InvalidRecord).then(|| error.to_string());
         Failure { code, message, records: Vec::new() }
     }
