@@ -126,6 +126,8 @@ impl Gateway {
         let registry_socket = bind_registry(&server, &kafka_addrs)?;
         let registry_security = server.registry_security(&server.listeners()?);
         let shared = Arc::new(Shared::new(server, store, listeners, tls, api::APIS));
+        // Before the console can produce: a batch that is older than the freeze detector would be canceled.
+        background::write_limits::install(&shared);
         shared.shutdown.spawn(http::run(http, shared.clone()));
         let prepared = match Box::pin(first_look(&shared)).await {
             Ok(prepared) => prepared,
@@ -141,7 +143,6 @@ impl Gateway {
         if prepared {
             background::known_to_others(&shared).await;
         }
-        background::write_limits::install(&shared);
         let writers = shared.store.log.spawn_writers();
         let sessions = ApiSessions::new(&shared);
         for ((socket, address), listener) in sockets.into_iter().zip(&kafka_addrs).zip(&shared.endpoints.listeners) {

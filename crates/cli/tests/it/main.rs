@@ -11,6 +11,7 @@ mod chaos_transactions;
 mod clients;
 mod commands;
 mod connection_strings;
+mod console_records;
 mod cut_off;
 mod disk_full;
 mod drift;

@@ -34,7 +34,7 @@ async fn is(connection: &mut PgConnection, condition: &str) -> bool {
 }
 
 /// Both in one.
-fn url(first: &LocalPostgres, second: &LocalPostgres) -> String {
+pub fn url(first: &LocalPostgres, second: &LocalPostgres) -> String {
     let url = first.url();
     let (server, database) = url.rsplit_once('/').unwrap();
     format!("{server},127.0.0.1:{}/{database}?target_session_attrs=read-write", second.port())
