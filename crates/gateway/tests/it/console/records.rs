@@ -174,3 +174,28 @@ async fn a_blocked_search_holds_up_neither_producers_nor_browsing() {
     let roles = roles.join(", ");
     run(&mut admin, &format!("DROP OWNED BY {roles}; DROP ROLE {roles}")).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_read_that_waits_for_a_lock_times_out_and_succeeds_afterwards() {
+    let gateway = TestGateway::start_with(|config| {
+        enable(config);
+        config.server.console.console_query_timeout_ms = 1_000;
+        config.store.postgres.lock_timeout = Duration::from_secs(60);
+    })
+    .await;
+    let (api, mut admin) = (Api::of(&gateway), gateway.database().connection().await);
+    api.create_topic("t", 1);
+    api.ok("POST /records", &record("t", "a"));
+    run(&mut admin, "BEGIN; LOCK queue.metadata_queue_message, queue.metadata_queue_consumer_offset").await;
+    let groups = thread::spawn({
+        let api = api.clone();
+        move || api.send("GET /groups", &json!(null))
+    });
+    assert_eq!(api.send("POST /records/query", &json!({"topic": "t"})).status, 503);
+    let groups = groups.join().unwrap();
+    assert_eq!(groups.status, 503);
+    assert!(groups.body.to_string().contains("PostgreSQL is responding slowly"), "{}", groups.body);
+    run(&mut admin, "ROLLBACK").await;
+    assert_eq!(api.keys(json!({"topic": "t"})), ["a"]);
+    assert_eq!(api.get("/groups")["total"], 0);
+}
