@@ -92,11 +92,14 @@ record Queue(String bootstrap, Admin admin, String name) {
         });
     }
 
-    /** The records of the first poll that returns any. */
+    /**
+     * The records of the first poll that returns any. The poll is long because every poll starts a fetch. One that starts while the
+     * previous response arrives stays active in the background, and acquires the record again when it is released or its lock expires.
+     */
     static List<ConsumerRecord<String, String>> next(KafkaShareConsumer<String, String> consumer) throws Exception {
         var records = new ArrayList<ConsumerRecord<String, String>>();
         await("records", () -> {
-            consumer.poll(POLL).forEach(records::add);
+            consumer.poll(PATIENCE).forEach(records::add);
             return !records.isEmpty();
         });
         return records;
