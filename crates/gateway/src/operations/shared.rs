@@ -108,6 +108,10 @@ impl Shared {
             return Some("shutting down".to_owned());
         }
         let leaders_unknown = || "waiting for the first heartbeat to determine the partition leaders".to_owned();
-        self.readiness.reason().or_else(|| self.store.cluster.leadership().is_none().then(leaders_unknown))
+        let lease_expired = || "the coordinator lease has expired; waiting to renew it in PostgreSQL".to_owned();
+        self.readiness
+            .reason()
+            .or_else(|| self.store.cluster.leadership().is_none().then(leaders_unknown))
+            .or_else(|| self.membership.has_lease_expired().then(lease_expired))
     }
 }

@@ -15,7 +15,11 @@ use tokio::{
     time::sleep,
 };
 
-use crate::samples::{batch, fetch, metadata, produce};
+use crate::{
+    roles::run,
+    samples::{batch, fetch, metadata, produce},
+    two_gateways::{Second, any_port},
+};
 
 /// Status and body of a GET.
 pub(crate) async fn get(address: SocketAddr, path: &str) -> (u16, String) {
@@ -79,8 +83,26 @@ async fn readiness_follows_postgres_and_clients_recover() {
 
     gateway.database().server().restart().unwrap();
     wait_for_readiness(gateway.http_address(), 200).await;
-    let stored = client.call(9, produce("t", -1, batch(b"after"))).await;
+    // If a write detects the restart before a heartbeat does, it fails with a retriable error.
+    let mut stored = client.call(9, produce("t", -1, batch(b"after"))).await;
+    if stored.responses[0].partition_responses[0].error_code == 19 {
+        stored = client.call(9, produce("t", -1, batch(b"after"))).await;
+    }
     assert_eq!(stored.responses[0].partition_responses[0].error_code, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_gateway_is_not_ready_while_its_lease_has_expired() {
+    let first = TestGateway::start().await;
+    let second = Second::start(&first, any_port(), |_| {}).await;
+    wait_for_readiness(second.http_address(), 200).await;
+    let mut admin = first.database().connection().await;
+    run(&mut admin, "BEGIN; SELECT FROM queue.metadata_queue_kafka_node WHERE node_id = 2 FOR UPDATE").await;
+    let reason = wait_for_readiness(second.http_address(), 503).await;
+    assert!(reason.contains("coordinator lease has expired"), "{reason}");
+    run(&mut admin, "ROLLBACK").await;
+    wait_for_readiness(second.http_address(), 200).await;
+    second.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
