@@ -74,15 +74,21 @@ start() {
     exit 1
   fi
   fetch_jars "$here" "$work"
-  write_properties "$dir" "$port" "$(python3 "$here/../runner/ports.py")"
+  write_properties "$dir" "$port" "$(python3 "$here/../runner/ports.py" "$port")"
   [[ -z ${3:-} ]] || cat "$3" >>"$dir/server.properties"
   [[ -f $dir/data/meta.properties ]] || format "$dir"
-  rm -f "$dir/pid"
+  # The reference broker is not under test, so a failed start is printed and retried once.
+  launch "$dir" || { stop "$dir"; launch "$dir"; } || exit 1
+  echo "Apache Kafka serves 127.0.0.1:$port, pid $(<"$dir/pid")"
+}
+
+launch() {
+  local dir=$1
   : >"$dir/server.log"
   # A session of its own: an interrupt of the calling terminal must not stop the broker.
-  setsid bash -c 'echo $$ >"$1/pid"; shift; exec "$@"' - "$dir" \
-    "${java[@]}" kafka.Kafka "$dir/server.properties" >"$dir/server.log" 2>&1 </dev/null &
-  wait_ready "$dir" "$port"
+  setsid "${java[@]}" kafka.Kafka "$dir/server.properties" >"$dir/server.log" 2>&1 </dev/null &
+  echo $! >"$dir/pid"
+  wait_ready "$dir"
 }
 
 format() {
@@ -95,16 +101,15 @@ format() {
 }
 
 wait_ready() {
-  local dir=$1 port=$2 tries=$((patience * 5))
+  local dir=$1 tries=$((patience * 5))
   until grep -q 'Kafka Server started' "$dir/server.log"; do
-    if ((tries-- == 0)) || { [[ -f $dir/pid ]] && ! running "$dir"; }; then
+    if ((tries-- == 0)) || ! running "$dir"; then
       tail -n 30 "$dir/server.log" >&2
       echo "server.sh: Apache Kafka did not start, see $dir/server.log" >&2
-      exit 1
+      return 1
     fi
     sleep 0.2
   done
-  echo "Apache Kafka serves 127.0.0.1:$port, pid $(<"$dir/pid")"
 }
 
 stop() {
