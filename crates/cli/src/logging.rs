@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal, Write, stderr};
 
 use clap::ValueEnum;
-use tracing::level_filters::LevelFilter;
+use tracing::{Level, Metadata, level_filters::LevelFilter};
 use tracing_subscriber::{
     EnvFilter, Layer, Registry,
     filter::{FilterExt, dynamic_filter_fn},
@@ -58,13 +58,19 @@ fn log(
     // Has each line asked for again. Where a filter always says yes, tracing-subscriber goes by the last answer that it
     // gave in the thread, which may have been about something else: sqlx asks after each slow statement
     // (tokio-rs/tracing issue 2519).
-    let again = dynamic_filter_fn(|_, _| true).with_max_level_hint(LevelFilter::TRACE);
+    let again = dynamic_filter_fn(|metadata, _| !is_pool_retry(metadata)).with_max_level_hint(LevelFilter::TRACE);
     let filter = filter.and(again);
     let log = fmt::layer().with_writer(OneLine(writer)).with_ansi(with_colours);
     match format {
         LogFormat::Text => log.with_filter(filter).boxed(),
         LogFormat::Json => log.json().flatten_event(true).with_filter(filter).boxed(),
     }
+}
+
+/// sqlx logs an error for every new connection that its pool discards, as it does throughout a failover while the server
+/// is read-only. The store logs the same cause as an occasional warning.
+fn is_pool_retry(metadata: &Metadata<'_>) -> bool {
+    *metadata.level() == Level::ERROR && metadata.target() == "sqlx_core::pool::inner"
 }
 
 /// Escapes line breaks within an event, so that a name from a client cannot forge a log line.

@@ -93,7 +93,9 @@ impl Pool {
             .idle_timeout(after(config.db_idle_timeout_ms))
             .after_connect(move |connection, _| {
                 let sessions = Arc::clone(&connecting);
-                Box::pin(async move { sessions.set_up(connection).await })
+                Box::pin(
+                    async move { sessions.set_up(connection).await.inspect_err(|error| sessions.warn_about(error)) },
+                )
             })
             .before_acquire(move |connection, meta| {
                 let watch = Arc::clone(&admitting);

@@ -1,6 +1,9 @@
 //! What every connection to Postgres is set up with, and the ones outside of the pools.
 
-use std::sync::Arc;
+use std::{
+    sync::{Arc, Mutex, PoisonError},
+    time::{Duration, Instant},
+};
 
 use sqlx::{
     AssertSqlSafe, ConnectOptions, Connection, PgConnection, PgPool, Row,
@@ -14,16 +17,26 @@ use super::{
 };
 use crate::{config::PostgresConfig, error::StoreError};
 
+/// The minimum time between two warnings about connections that could not be set up.
+const WARNING_INTERVAL: Duration = Duration::from_secs(30);
+
 /// The source of connections that may write to one server.
 pub(super) struct Sessions {
     relay: Relay,
     setup_sql: String,
+    address: String,
+    warned_at: Mutex<Option<Instant>>,
 }
 
 impl Sessions {
     pub(super) fn new(config: &PostgresConfig, server: &Server) -> Result<Sessions, StoreError> {
         let settings = Arc::new(Settings::new(config));
-        Ok(Sessions { setup_sql: settings.session_sql("pgqueue-gateway"), relay: server.relay(Some(settings))? })
+        Ok(Sessions {
+            setup_sql: settings.session_sql("pgqueue-gateway"),
+            relay: server.relay(Some(settings))?,
+            address: server.to_string(),
+            warned_at: Mutex::default(),
+        })
     }
 
     pub(super) fn options(&self) -> &PgConnectOptions {
@@ -38,6 +51,15 @@ impl Sessions {
             return Err(sqlx::Error::Io(std::io::Error::other(reason)));
         }
         Ok(())
+    }
+
+    /// For a pool, which does not return the errors of [`Sessions::set_up`] but retries many times a second.
+    pub(super) fn warn_about(&self, error: &sqlx::Error) {
+        let mut warned_at = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
+        if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+            *warned_at = Some(Instant::now());
+            tracing::warn!(server = self.address, %error, "cannot use a new PostgreSQL connection; retrying");
+        }
     }
 }
 
