@@ -24,6 +24,7 @@ mod logged_server;
 mod members;
 mod memory;
 mod migration_log;
+mod multiple_hosts;
 mod oauth_bearer;
 mod open_files;
 mod pooler;

@@ -28,8 +28,9 @@ pub struct PostgresConfig {
 
     /// Shell command that prints the database password, for short-lived tokens
     ///
-    /// The command runs every minute and times out after 30 seconds. It cannot be combined with
-    /// `--database-password-file` or a password in the connection string.
+    /// The command runs every minute for each database host, with `PGQUEUE_DB_HOST`, `PGQUEUE_DB_PORT`,
+    /// `PGQUEUE_DB_USER` and `PGQUEUE_DB_NAME` set, and times out after 30 seconds. Its standard error is logged. It
+    /// cannot be combined with `--database-password-file` or a password in the connection string.
     #[arg(long, value_name = "COMMAND", hide_env_values = true)]
     pub database_password_command: Option<String>,
 

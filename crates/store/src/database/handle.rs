@@ -39,7 +39,7 @@ impl Database {
     pub(crate) fn new(config: StoreConfig) -> Result<Database, StoreError> {
         config.check()?;
         let tables = Tables::new(&config.postgres.schema, &config.postgres.table_prefix)?;
-        let primary = Primary::new(&config)?;
+        let primary = Primary::new(&config, &tables)?;
         Ok(Database {
             inner: Arc::new(Inner {
                 config,
@@ -132,8 +132,8 @@ impl Database {
     pub(crate) async fn for_listening(&self) -> Result<PgPool, StoreError> {
         let server = match &self.inner.config.direct_database_url {
             Some(url) => {
-                let mut servers = self.inner.primary.servers_named_by(url)?;
-                let primary = servers.primary(None).await?;
+                let mut servers = self.inner.primary.servers_named_by(url, self.tables())?;
+                let primary = servers.primary().await?;
                 servers.get(primary).clone()
             }
             None => self.inner.primary.pools().await?.server().clone(),
@@ -156,7 +156,7 @@ impl Database {
         let mut pools: Vec<ReplicaPool> = Vec::new();
         // An empty variable means no replica, whereas an empty connection string would mean the local server.
         for url in self.inner.config.replicas.replica_database_url.iter().filter(|url| !url.trim().is_empty()) {
-            let servers = self.inner.primary.servers_named_by(url);
+            let servers = self.inner.primary.servers_named_by(url, self.tables());
             for server in servers.map_err(|error| error.in_context("--replica-database-url"))?.all() {
                 if pools.iter().all(|pool| pool.address() != server.to_string()) {
                     pools.push(ReplicaPool::new(&self.inner.config, server)?);

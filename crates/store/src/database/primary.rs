@@ -10,26 +10,24 @@ use tokio::{sync::watch, time::timeout};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{
-    password::Password,
-    pool::Pool,
-    pools::Pools,
-    replay::ReplayProgress,
-    servers::{PAUSE, Servers},
+    password::Password, pool::Pool, pools::Pools, replay::ReplayProgress, servers::Servers, tables::Tables,
     transport::Sockets,
 };
 use crate::{config::StoreConfig, error::StoreError};
 
-/// An error: there was no primary so far.
+/// An error: there was no primary so far, or the last one must no longer be used.
 type Found = Result<Arc<Pools>, StoreError>;
 
 pub(super) struct Primary {
     found: watch::Receiver<Found>,
+    /// The state of each host while none of several is the primary.
+    outage: watch::Receiver<Option<StoreError>>,
     acquire_timeout: Duration,
     password: Arc<Password>,
     sockets: Arc<Sockets>,
     replay: Arc<ReplayProgress>,
-    /// Looks for the primary, if the URL names several servers, and one that reads the password again.
-    tasks: Vec<AbortOnDropHandle<()>>,
+    /// Looks for the primary, if the URL names several servers.
+    follower: Option<AbortOnDropHandle<()>>,
 }
 
 impl Primary {
@@ -37,34 +35,28 @@ impl Primary {
     ///
     /// # Errors
     /// [`StoreError::InvalidConfig`] for a URL that cannot be used.
-    pub(super) fn new(config: &StoreConfig) -> Result<Primary, StoreError> {
+    pub(super) fn new(config: &StoreConfig, tables: &Tables) -> Result<Primary, StoreError> {
         let missing = || StoreError::InvalidConfig("no database is configured; set --database-url".to_owned());
         let url = config.postgres.database_url.as_deref().ok_or_else(missing)?;
         let password = Arc::new(Password::new(&config.postgres, url)?);
         let sockets = Arc::default();
-        let servers = Servers::named_by(url, !config.postgres.ignore_libpq_variables, &password, &sockets)?;
+        let servers = Servers::named_by(url, !config.postgres.ignore_libpq_variables, tables, &password, &sockets)?;
         if let Some(direct) = &config.direct_database_url {
-            Servers::named_by(direct, true, &password, &sockets)
+            Servers::named_by(direct, true, tables, &password, &sockets)
                 .map_err(|error| error.in_context("--direct-database-url"))?;
         }
         let acquire_timeout = config.postgres.acquire_timeout;
         let replay = servers.replay_progress();
-        let mut tasks = Vec::new();
-        let interval = password.interval();
-        let found = if servers.are_several() || interval.is_some() {
+        let (outage_sender, outage) = watch::channel(None);
+        let (found, follower) = if servers.are_several() {
             let (finder, found) = watch::channel(Err(StoreError::Unavailable(
                 "no host in the database URL has responded yet".to_owned(),
             )));
-            tasks.push(tokio::spawn(find(config.clone(), servers, Arc::clone(&password), finder)));
-            found
+            (found, Some(AbortOnDropHandle::new(tokio::spawn(follow(config.clone(), servers, finder, outage_sender)))))
         } else {
-            watch::channel(Ok(Arc::new(Pools::new(config, servers.get(0))?))).1
+            (watch::channel(Ok(Arc::new(Pools::new(config, servers.get(0))?))).1, None)
         };
-        if let Some(interval) = interval {
-            tasks.push(tokio::spawn(renew(interval, Arc::clone(&password))));
-        }
-        let tasks = tasks.into_iter().map(AbortOnDropHandle::new).collect();
-        Ok(Primary { found, acquire_timeout, password, sockets, replay, tasks })
+        Ok(Primary { found, outage, acquire_timeout, password, sockets, replay, follower })
     }
 
     /// See [`ReplayProgress::is_stalled`].
@@ -73,8 +65,8 @@ impl Primary {
     }
 
     /// The servers of another URL. They share the password source, and a failover closes their sockets too.
-    pub(super) fn servers_named_by(&self, url: &str) -> Result<Servers, StoreError> {
-        Servers::named_by(url, true, &self.password, &self.sockets)
+    pub(super) fn servers_named_by(&self, url: &str, tables: &Tables) -> Result<Servers, StoreError> {
+        Servers::named_by(url, true, tables, &self.password, &self.sockets)
     }
 
     /// # Errors
@@ -110,7 +102,7 @@ impl Primary {
                 acquired = attempts => {
                     // An error means that the URL names one server.
                     if !found.has_changed().unwrap_or(false) {
-                        return acquired;
+                        return acquired.map_err(|error| self.explain(error));
                     }
                 }
                 Ok(()) = found.changed() => {}
@@ -118,9 +110,17 @@ impl Primary {
         }
     }
 
+    /// A pool knows only that its own server gave it no connection.
+    fn explain(&self, error: StoreError) -> StoreError {
+        match (&error, &*self.outage.borrow()) {
+            (StoreError::Unavailable(_), Some(outage)) => outage.clone(),
+            _ => error,
+        }
+    }
+
     /// When the connections are free.
     pub(super) async fn close(&self) {
-        self.tasks.iter().for_each(AbortOnDropHandle::abort);
+        self.follower.iter().for_each(AbortOnDropHandle::abort);
         if let Some(pools) = self.pools_now() {
             pools.close().await;
         }
@@ -128,53 +128,40 @@ impl Primary {
     }
 }
 
-/// Waits for the first password, and then for the primary.
-async fn find(config: StoreConfig, servers: Servers, password: Arc<Password>, finder: watch::Sender<Found>) {
-    while let Err(reason) = password.read().await {
-        finder.send_modify(|found| *found = Err(StoreError::Unavailable(reason)));
-        tokio::time::sleep(PAUSE).await;
-    }
-    if servers.are_several() {
-        return follow(config, servers, finder).await;
-    }
-    finder.send_modify(|found| *found = Pools::new(&config, servers.get(0)).map(Arc::new));
-}
-
-/// Keeps the password for new connections current.
-async fn renew(interval: Duration, password: Arc<Password>) {
-    loop {
-        tokio::time::sleep(interval).await;
-        let _ = password.read().await; // it says itself what is wrong
-    }
-}
-
-/// Looks for ever. While no server accepts writes, the last primary stays: it may come back.
-async fn follow(config: StoreConfig, mut servers: Servers, finder: watch::Sender<Found>) {
+/// Runs until it is aborted. While no server is the primary, the pools of the last one stay, because it may come back.
+async fn follow(
+    config: StoreConfig,
+    mut servers: Servers,
+    finder: watch::Sender<Found>,
+    outage: watch::Sender<Option<StoreError>>,
+) {
     let mut present = None;
     loop {
-        match servers.primary(present).await {
-            Ok(place) if present != Some(place) => {
-                let server = servers.get(place);
-                if present.is_some() {
+        let primary = servers.primary().await;
+        servers.log_rejections(&primary);
+        outage.send_replace(primary.as_ref().err().cloned());
+        let next = match primary {
+            Ok(place) if present == Some(place) => None,
+            Ok(place) => Some(Pools::new(&config, servers.get(place)).map(|pools| (place, Arc::new(pools)))),
+            Err(error) => present.is_none_or(|place| servers.is_rejected(place)).then_some(Err(error)),
+        };
+        if let Some(next) = next {
+            if let Some(former) = present {
+                if let Ok((place, _)) = &next {
+                    let server = servers.get(*place);
                     tracing::warn!(
                         host = server.host(),
                         port = server.port(),
                         "the PostgreSQL primary has changed; connecting to the new primary"
                     );
-                    // Whoever waits for an answer of the former one, which may never come, is told at once.
-                    server.sockets().abort_all();
                 }
-                let pools = Pools::new(&config, server).map(Arc::new);
-                present = pools.is_ok().then_some(place);
-                let former = finder.send_replace(pools);
-                if let Ok(former) = former {
-                    tokio::spawn(async move { former.close().await });
-                }
+                // Whoever waits for an answer of the former one, which may never come, is told at once.
+                servers.get(former).sockets().abort_all();
             }
-            Err(error) if present.is_none() => {
-                finder.send_modify(|found| *found = Err(error));
+            present = next.as_ref().ok().map(|(place, _)| *place);
+            if let Ok(former) = finder.send_replace(next.map(|(_, pools)| pools)) {
+                tokio::spawn(async move { former.close().await });
             }
-            _ => {}
         }
         servers.wait_for_change().await;
     }

@@ -71,6 +71,7 @@ tables! {
     kafka_transaction_offset,
     kafka_epoch,
     kafka_epoch_start,
+    kafka_origin,
     kafka_queue,
     kafka_queue_state,
     kafka_queue_delivery,

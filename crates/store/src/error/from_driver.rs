@@ -7,6 +7,12 @@ pub(crate) fn is_query_canceled(error: &sqlx::Error) -> bool {
     error.as_database_error().and_then(|error| error.code()).is_some_and(|code| code == "57014")
 }
 
+/// Whether a query of system functions failed because one is revoked, missing or disabled on a managed service.
+pub(crate) fn is_unsupported_call(error: &sqlx::Error) -> bool {
+    let code = error.as_database_error().and_then(|error| error.code());
+    code.is_some_and(|code| ["42501", "42883", "0A000", "55000", "XX000"].contains(&&*code))
+}
+
 impl From<sqlx::Error> for StoreError {
     fn from(error: sqlx::Error) -> StoreError {
         match &error {

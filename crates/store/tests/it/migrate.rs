@@ -7,7 +7,7 @@ use testkit::TestDatabase;
 use crate::{ADVISORY_LOCKS, number, run, texts};
 
 pub const DATAHUB_MADE: &str = include_str!("sql/datahub_made.sql");
-pub const SCRIPTS: [&str; 72] = [
+pub const SCRIPTS: [&str; 74] = [
     "V001__pgqueue.sql",
     "V002__gateway.sql",
     "V003__groups.sql",
@@ -36,6 +36,7 @@ pub const SCRIPTS: [&str; 72] = [
     "V026__queue_publication.sql",
     "V027__schema_registry.sql",
     "V028__backdated_rows.sql",
+    "V029__origin.sql",
     "R__functions.sql",
     "R__kafka_segments.sql",
     "R__kafka_transactions.sql",
@@ -56,6 +57,7 @@ pub const SCRIPTS: [&str; 72] = [
     "R__kafka_partman.sql",
     "R__kafka_sequences.sql",
     "R__kafka_recovery.sql",
+    "R__designate_primary.sql",
     "R__records.sql",
     "R__send_arguments.sql",
     "R__send.sql",

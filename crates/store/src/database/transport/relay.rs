@@ -166,7 +166,8 @@ impl Server {
         settings: Option<&Settings>,
     ) -> Result<(Stream, Vec<Message>, Option<TransactionSetup>), ConnectError> {
         let mut target = Target::clone(&self.target);
-        target.password = self.password.latest().or(target.password.take());
+        target.password =
+            self.password.latest(&target).await.map_err(ConnectError::Parameter)?.or(target.password.take());
         let mut stream = startup::connect(&target).await?;
         let greeting = startup::read_until_ready(&mut stream).await?;
         let setup = match settings {

@@ -55,7 +55,7 @@ static PGQUEUE_DATAHUB: Script = script!("V001__pgqueue.datahub.sql");
 pub(super) static FIRST: [&Script; 2] = [&PGQUEUE_LEAN, &PGQUEUE_DATAHUB];
 
 /// Applied once each, in this order, after the pgQueue tables are there.
-pub(super) static VERSIONED: [Script; 27] = [
+pub(super) static VERSIONED: [Script; 28] = [
     script!("V002__gateway.sql"),
     script!("V003__groups.sql"),
     script!("V004__kafka_partition_lease.sql"),
@@ -83,10 +83,11 @@ pub(super) static VERSIONED: [Script; 27] = [
     script!("V026__queue_publication.sql"),
     script!("V027__schema_registry.sql"),
     script!("V028__backdated_rows.sql"),
+    script!("V029__origin.sql"),
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 44] = [
+pub(super) static REPEATABLE: [Script; 45] = [
     script!("R__functions.sql"),
     script!("R__kafka_segments.sql"),
     script!("R__kafka_transactions.sql"),
@@ -107,6 +108,7 @@ pub(super) static REPEATABLE: [Script; 44] = [
     script!("R__kafka_partman.sql"),
     script!("R__kafka_sequences.sql"),
     script!("R__kafka_recovery.sql"),
+    script!("R__designate_primary.sql"),
     script!("R__records.sql"),
     script!("R__send_arguments.sql"),
     script!("R__send.sql"),
