@@ -7,7 +7,7 @@
 #   scripts/setup.sh dist    C compiler, dpkg-dev
 #   scripts/setup.sh lint    C compiler, Python with venv, ShellCheck, Node.js
 #   scripts/setup.sh test    C compiler, PostgreSQL server and psql, PgBouncer, kcat, Python with venv, Prometheus
-#   scripts/setup.sh compat  and a JDK with Maven, Go, Node.js, Chromium, libevent, Patroni, etcd
+#   scripts/setup.sh compat  and a JDK with Maven, Go, Node.js, Chromium, libevent, etcd
 #   scripts/setup.sh bench   C compiler, PostgreSQL with psql and pgbench, Python with venv, a JDK with Maven
 #   scripts/setup.sh profile C compiler, PostgreSQL with psql, Python with venv, perf
 set -euo pipefail
@@ -105,9 +105,8 @@ need_compat() {
     need prometheus prometheus
     need systemd-analyze systemd
     # The cluster of compat-tests/patroni.
-    need patroni patroni
     need etcd etcd-server
-    /usr/bin/python3 -c 'import etcd' >/dev/null 2>&1 || missing+=(python3-etcd)
+    /usr/bin/python3 -c 'import ensurepip' >/dev/null 2>&1 || missing+=(python3-venv)
     # The certificates of docs/security.md.
     need openssl openssl
     # PgBouncer and @confluentinc/kafka-javascript are built from their source.
@@ -176,7 +175,7 @@ echo "installing: $wanted"
 [ -e /etc/postgresql-common/createcluster.conf ] ||
     echo 'create_main_cluster = false' | "${as_root[@]}" tee /etc/postgresql-common/createcluster.conf >/dev/null
 # The same for these; `systemctl unmask prometheus` lets it.
-for package in prometheus pgbouncer patroni etcd-server; do
+for package in prometheus pgbouncer etcd-server; do
     [[ " $list" == *" $package "* ]] || continue
     service=${package%-server}
     "${as_root[@]}" mkdir -p /etc/systemd/system

@@ -63,9 +63,15 @@ def postgres():
 
 
 def patroni():
-    """examples/patroni/Dockerfile installs the same Debian packages as scripts/setup.sh."""
+    """examples/patroni/Dockerfile installs the same packages as scripts/setup.sh and compat-tests/patroni/run.sh."""
     (described,) = parse("dockerfile", ROOT / "examples/patroni/Dockerfile")
-    return Image(environment=postgres_environment(), user=described["User"], workdir=described["Workdir"])
+    environment = postgres_environment()
+    environment["PATH"] = f"/opt/patroni/bin:{environment['PATH']}"
+
+    def prepare(root, _):
+        bind(WORK.parent / "patroni" / "venv", root / "opt/patroni", True)
+
+    return Image(environment=environment, user=described["User"], workdir=described["Workdir"], prepare=prepare)
 
 
 def kcat():

@@ -18,6 +18,7 @@ build() {
   fetch_jars "$here/connect" "$containers_work/connect"
   "$here/../apache-kafka/server.sh" jars >/dev/null
   "$here/../datahub/run.sh" build
+  "$here/../patroni/run.sh" build
 }
 
 case "${1:-}" in

@@ -7,6 +7,7 @@ import re
 import shutil
 import signal
 import subprocess
+import time
 import urllib.request
 from datetime import datetime, timezone
 from pathlib import Path
@@ -16,6 +17,10 @@ from waiting import TIMEOUT, wait_for
 CONFIGURATION = Path(__file__).resolve().parents[2] / "examples/patroni/patroni.yaml"
 #: A tmpfs that run.sh mounts for this run.
 STATE = Path("/run/cluster")
+#: Where the Python environment with Patroni is mounted.
+VENV = STATE / "venv"
+#: `loop_wait` in the configuration, in seconds.
+LOOP_WAIT = 1
 #: Ignores the proxy variables of the environment.
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
@@ -25,12 +30,16 @@ def start_process(command, log, environment=None):
         return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=environment, cwd=STATE)
 
 
+def signal_all(process_ids, number):
+    for process_id in process_ids:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(process_id, number)
+
+
 def kill_all(process_ids):
     """Stops all processes before it kills them, so that none can react to the death of another."""
     for number in (signal.SIGSTOP, signal.SIGKILL):
-        for process_id in process_ids:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(process_id, number)
+        signal_all(process_ids, number)
 
 
 class Node:
@@ -45,7 +54,7 @@ class Node:
     def start(self):
         binaries = max(Path("/usr/lib/postgresql").glob("*/bin"))
         environment = {
-            "PATH": f"{binaries}:/usr/local/bin:/usr/bin:/bin", "HOME": str(self.home), "LANG": "C.UTF-8", "TZ": "UTC",
+            "PATH": f"{VENV}/bin:{binaries}:/usr/local/bin:/usr/bin:/bin", "HOME": str(self.home), "LANG": "C.UTF-8", "TZ": "UTC",
             "PATRONI_NAME": self.name,
             "PATRONI_ETCD3_HOSTS": f"{self.etcd.address}:2379",
             "PATRONI_RESTAPI_CONNECT_ADDRESS": f"{self.host.address}:8008",
@@ -62,6 +71,19 @@ class Node:
 
     def kill_postgres(self):
         kill_all([process_id for process_id in self.host.process_ids() if process_id != self.patroni.pid])
+
+    def freeze(self):
+        """Stops PostgreSQL first, so that Patroni is stopped at the worst point of its loop: it has read that it is the
+        leader, waits for a query, and will update the leader key next."""
+        stopped = {self.patroni.pid}
+        while running := set(self.host.process_ids()) - stopped:
+            signal_all(running, signal.SIGSTOP)
+            stopped |= running
+        time.sleep(2 * LOOP_WAIT)
+        signal_all(self.host.process_ids(), signal.SIGSTOP)
+
+    def resume(self):
+        signal_all(self.host.process_ids(), signal.SIGCONT)
 
     def request(self, path, body=None, timeout=TIMEOUT):
         """The response of Patroni's REST API. A request with a body is a POST."""
@@ -92,6 +114,8 @@ class Cluster:
         STATE.chmod(0o755)
         # The postgres user may have no access to the repository.
         Path(shutil.copy(CONFIGURATION, STATE)).chmod(0o644)
+        VENV.mkdir()
+        subprocess.run(["mount", "--bind", os.environ["PATRONI_VENV"], VENV], check=True)
         self.network, self.logs = network, logs
         self.etcd = network.add_host("etcd")
         self.nodes = [Node(network.add_host(f"postgres-{number}"), self.etcd, logs) for number in (1, 2, 3)]
@@ -118,7 +142,7 @@ class Cluster:
 
 def is_healthy_primary(node):
     status = node.status()
-    if status.get("role") not in ("master", "primary"):
+    if status.get("role") != "primary":
         return False
     if [(each["state"], each["sync_state"]) for each in status.get("replication", [])] != [("streaming", "sync")] * 2:
         return False

@@ -1,7 +1,11 @@
 """The faults. Each is a context manager that makes the primary fail, and repairs it on exit."""
 
 import contextlib
+import time
 import urllib.error
+
+#: Long enough for the leader key to expire, and for the new primary to acknowledge writes for most of a minute.
+FREEZE_SECONDS = 75
 
 
 @contextlib.contextmanager
@@ -30,6 +34,16 @@ def kill_node(_cluster, primary):
     primary.start()
 
 
+@contextlib.contextmanager
+def freeze_node(_cluster, primary):
+    """Patroni and PostgreSQL are paused, and both resume with the state of a primary."""
+    resume_at = time.monotonic() + FREEZE_SECONDS
+    primary.freeze()
+    yield
+    time.sleep(max(0, resume_at - time.monotonic()))
+    primary.resume()
+
+
 def partition_from_cluster(cluster, primary):
     """The gateways still reach the old primary, which accepts writes that it cannot replicate until Patroni demotes it."""
     return cluster.network.partition(primary.host, peers(cluster, primary))
@@ -44,12 +58,18 @@ def peers(cluster, primary):
     return [cluster.etcd, *(node.host for node in cluster.nodes if node is not primary)]
 
 
-FAULTS = (switchover, kill_postgres, kill_node, partition_from_cluster, partition_from_all)
+FAULTS = (switchover, kill_postgres, kill_node, freeze_node, partition_from_cluster, partition_from_all)
 
 
-def schedule(rounds, random):
-    """Repeats all kinds of fault, each time in a random order."""
+def named(names):
+    """The faults in a comma-separated list, or all of them if it is empty."""
+    by_name = {fault.__name__: fault for fault in FAULTS}
+    return [by_name[name] for name in names.split(",")] if names else FAULTS
+
+
+def schedule(kinds, rounds, random):
+    """Repeats these kinds of fault, each time in a random order."""
     faults = []
     while len(faults) < rounds:
-        faults += random.sample(FAULTS, len(FAULTS))
+        faults += random.sample(kinds, len(kinds))
     return faults[:rounds]

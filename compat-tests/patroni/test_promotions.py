@@ -9,7 +9,7 @@ from pathlib import Path
 
 from checker import violations
 from cluster import Cluster
-from faults import FAULTS, schedule
+from faults import named, schedule
 from history import INPUT, OUTPUT, PARTITIONS
 from network import Network
 from resume_times import Round, resumed, summary
@@ -17,6 +17,7 @@ from runner.gateway import Gateway
 from workload import Workload
 
 LOGS = Path(os.environ["LOGS"])
+FAULTS = named(os.environ["CHAOS_FAULTS"])
 ROUNDS = int(os.environ["CHAOS_ROUNDS"] or len(FAULTS))
 SEED = int(os.environ["CHAOS_SEED"] or random.randrange(2**32))
 
@@ -41,7 +42,7 @@ class Failover(unittest.TestCase):
     def test_nothing_acknowledged_is_lost_or_duplicated(self):
         print(f"\nCHAOS_SEED={SEED} CHAOS_ROUNDS={ROUNDS}, logs in {LOGS}")
         choices, rounds = random.Random(SEED), []
-        for number, fault in enumerate(schedule(ROUNDS, choices), 1):
+        for number, fault in enumerate(schedule(FAULTS, ROUNDS, choices), 1):
             rounds.append(self.run_round(fault, delay=choices.uniform(0, 1.5)))
             print(f"round {number}, {rounds[-1]}")
         print(summary(rounds))
@@ -55,6 +56,8 @@ class Failover(unittest.TestCase):
             committed = sum(1 for transaction in history.transactions if transaction.committed)
             print(f"{len(history.acknowledged)} acknowledged records, {committed} committed transactions, {len(found)} violations")
             self.assertEqual(found[:20], [])
+        errors = [line for log in LOGS.glob("gateway-*.log") for line in log.read_text().splitlines() if "ERROR" in line]
+        self.assertEqual(errors[:20], [], "a failover that loses nothing is not an error")
 
     def run_round(self, fault, delay):
         """`delay` varies the time of the fault relative to Patroni's loop and the gateways' heartbeats."""

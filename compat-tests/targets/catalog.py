@@ -79,7 +79,7 @@ TARGETS = (
            "share-consumers", in_ci="all"),
     script("consumer-protocol-upgrade", "Consumer protocol groups on a gateway that predates them", "consumer-protocol", "upgrade"),
     script("queues", "Share consumers and SQL workers in one group under `kill -9`", "queues", in_ci="fewer faults"),
-    script("patroni", "Three gateways on a Patroni cluster under switchover, `kill -9` and network partitions", "patroni"),
+    script("patroni", "Three gateways on a Patroni cluster under switchover, `kill -9`, network partitions and freezes", "patroni"),
     script("schema-registry", "The schema registry with Python, Node.js and Go serializers, and with DataHub Actions", "schema-registry",
            in_ci="all"),
     Target("console", "The console in headless Chromium", '../console/run.sh test "$GATEWAY"', in_ci="all"),
