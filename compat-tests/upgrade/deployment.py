@@ -13,7 +13,7 @@ import time
 import batch
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 from every_schema import administer, with_database
-from fixture import FIRST_RELEASE
+from fixture import EARLY_RELEASES, FIRST_RELEASE
 from peer import Connection, Peer, produce
 from runner.gateway import Gateway, free_address
 from sides import Context
@@ -66,6 +66,7 @@ class Deployment(Context):
         super().__init__(with_database(server_url, database), "queue", "metadata_queue", None)
         self.name, self.profile = f"{release}-{profile}", profile
         self.full = release != FIRST_RELEASE
+        self.has_queues = release not in EARLY_RELEASES
         self.formats = ("rows", "batches") if self.full else ("rows",)
 
     def command(self, binary, *arguments):
@@ -74,9 +75,11 @@ class Deployment(Context):
 
     @contextlib.contextmanager
     def serve(self, binary, work):
-        self.bootstrap, self.sasl = free_address(), free_address()
+        self.bootstrap, self.sasl, self.registry = free_address(), free_address(), free_address()
         listen = f"PLAINTEXT://{self.bootstrap},SASL_PLAINTEXT://{self.sasl}" if self.full else self.bootstrap
         arguments = ["serve", "--database-url", self.database_url, "--schema-profile", self.profile, *(SECURITY if self.full else ())]
+        if self.has_queues:
+            arguments += ["--schema-registry-listen", self.registry, "--schema-registry-security-protocol", "PLAINTEXT"]
         self.peer = Peer(address(self.bootstrap), "old", TIMESTAMP)
         with Gateway(binary, arguments, work / f"{self.name}.log", (listen, free_address())), contextlib.closing(self.peer):
             yield

@@ -10,7 +10,9 @@ from pathlib import Path
 DIRECTORY = Path(__file__).resolve().parent / "fixtures"
 #: It has no transactions, batch storage, compaction, outbox or security.
 FIRST_RELEASE = "8a20b77"
-RELEASES = (FIRST_RELEASE, "64ce5e5")
+#: These have no consumer protocol or share groups, queues, schemas or epoch history.
+EARLY_RELEASES = (FIRST_RELEASE, "64ce5e5")
+RELEASES = (*EARLY_RELEASES, "5090e559")
 PROFILES = ("lean", "datahub")
 
 TIMESTAMP = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?=(?:\.\d+)?\+00)")

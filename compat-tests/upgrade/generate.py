@@ -8,6 +8,10 @@ from pathlib import Path
 
 import codec
 import fixture
+import stored_epochs
+import stored_members
+import stored_queues
+import stored_schemas
 from confluent_kafka.admin import AclBinding, AdminClient
 from deployment import PASSWORD, TIMEOUT, TIMESTAMP, USER, Deployment, equal, eventually
 from observe import BROKER, observe
@@ -132,6 +136,11 @@ def generate(old, binary, work):
     with old.serve(binary, work):
         expected = write_records(old) | write_groups(old)
         write_pgqueue(old)
+    if old.has_queues:
+        stored_epochs.crash(old)
+    with old.serve(binary, work):
+        if old.has_queues:
+            expected |= stored_epochs.write(old) | stored_queues.write(old) | stored_schemas.write(old)
         if old.full:
             set_password(binary, old.database_url, USER, PASSWORD)
             write_cleaned_topics(old, binary)
@@ -140,6 +149,11 @@ def generate(old, binary, work):
     # After a restart the responses come from the database, not from the gateway's caches.
     with old.serve(binary, work):
         expected |= observe(old)
+        if old.has_queues:
+            # Last, because their sessions time out.
+            expected |= stored_members.write(old)
+    if old.has_queues:
+        stored_queues.write_outbox(old)
     if old.full:
         for value in (b"first", b"second"):
             old.execute("SELECT {}_send('old-outbox', 'key', %s, jsonb_build_object('h', 'v'))", value)

@@ -5,13 +5,14 @@ import json
 from deployment import text
 
 #: The timestamps of these topics' records are SQL timestamps, which a restore moves.
-WRITTEN_BY_SQL = {"old-pgqueue"}
+WRITTEN_BY_SQL = {"old-pgqueue", "old-jobs", "dlq.jobs"}
 TOPIC, BROKER = 2, 4
 
 
 def records(deployment, topics):
-    # The outbox topic changes as soon as a gateway starts, and has its own test.
-    partitions = [(name, index) for name, (_, count) in topics.items() if name != "old-outbox" for index in range(count)]
+    # These topics receive records from the outbox as soon as a gateway starts, and have their own tests.
+    changing = ("old-outbox", "old-scheduled")
+    partitions = [(name, index) for name, (_, count) in topics.items() if name not in changing for index in range(count)]
     return {
         f"{isolation} {topic} {index}": [
             [message.offset(), text(message.key()), text(message.value()), [[key, text(value)] for key, value in message.headers() or []],

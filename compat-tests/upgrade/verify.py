@@ -5,6 +5,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import fixture
+import stored_epochs
+import stored_members
+import stored_queues
+import stored_schemas
 from deployment import PASSWORD, USER, Deployment, equal, errors, eventually, text
 from harness import Tally
 from observe import observe
@@ -16,6 +20,9 @@ TABLES = ("message", "content_type", "consumer_offset", "consumer_registration",
           "kafka_partition_lease")
 LATER_TABLES = ("kafka_config", "kafka_client_quota", "kafka_compacted_key", "kafka_transaction", "kafka_transaction_partition",
                 "kafka_transaction_offset", "kafka_outbox", "kafka_scram_credential", "kafka_acl", "kafka_delegation_token")
+QUEUE_RELEASE_TABLES = ("kafka_group_member", "kafka_queue", "kafka_queue_state", "kafka_queue_delivery", "kafka_queue_receipt",
+                        "kafka_queue_waiting", "kafka_queue_dead", "kafka_schema", "kafka_schema_version", "kafka_schema_reference",
+                        "kafka_schema_setting", "kafka_epoch", "kafka_epoch_start")
 TOPIC_AUTHORIZATION_FAILED = 29
 
 
@@ -23,7 +30,8 @@ def migration_keeps_rows(new, binary):
     def rows(table):
         return [row for (row,) in new.rows(f"SELECT to_jsonb(t) FROM {{}}_{table} t")]
 
-    before = {table: rows(table) for table in TABLES + (LATER_TABLES if new.full else ())}
+    tables = TABLES + (LATER_TABLES if new.full else ()) + (QUEUE_RELEASE_TABLES if new.has_queues else ())
+    before = {table: rows(table) for table in tables}
     new.command(binary, "migrate")
     for table, old in before.items():
         assert old, f"the fixture has no rows in {table}"
@@ -125,6 +133,8 @@ def upgrade(tally, new, binary, serving_binary, work):
         tally.run(f"{new.name}: {test.__name__}", test, new, argument)
 
     expected = fixture.restore(new.name, new.database_url)
+    if new.has_queues:
+        stored_epochs.hide_restore(new)
     run(migration_keeps_rows, binary)
     # Before the comparison, so that it also covers the first round of retention.
     new.command(serving_binary, "maintain")
@@ -132,6 +142,11 @@ def upgrade(tally, new, binary, serving_binary, work):
         tests = [clients_see_the_same_state, sql_reads_the_same_records, idempotent_producer_continues, groups_continue, pgqueue_continues]
         if new.full:
             tests += [open_transaction_commits, outbox_is_delivered, credentials_and_acls_apply]
+        if new.has_queues:
+            # The members come first, because their sessions time out.
+            tests = [stored_members.members_keep_their_epochs, *tests, stored_queues.sql_workers_continue,
+                     stored_queues.share_consumer_continues, stored_schemas.schemas_keep_their_ids,
+                     stored_epochs.epochs_keep_their_end_offsets]
         for test in [*tests, offsets_continue]:
             run(test, expected)
         if new.full:
