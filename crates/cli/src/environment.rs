@@ -13,9 +13,9 @@ pub(crate) fn with_variables(command: Command) -> Command {
     of_flags(command).mut_subcommands(with_variables)
 }
 
-/// The variable of `--flag-name` is PGQUEUE_GATEWAY_FLAG_NAME.
+/// The variable of `--flag-name` is PGQUEUE_GATEWAY_FLAG_NAME, unless the flag names its own.
 fn of_flags(command: Command) -> Command {
-    command.mut_args(|arg| match arg.get_long() {
+    command.mut_args(|arg| match arg.get_long().filter(|_| arg.get_env().is_none()) {
         Some(long) => {
             let variable = format!("{PREFIX}{}", long.to_uppercase().replace('-', "_"));
             arg.env(variable)
@@ -50,14 +50,51 @@ mod tests {
     use super::*;
     use crate::settings::Cli;
 
+    /// Variables that several definitions share on purpose, with the subcommand in which each definition first appears.
+    const ONE_MEANING: [(&str, &[&str]); 5] = [
+        // Where the built-in PostgreSQL server keeps its data.
+        ("DATA_DIR", &["standalone", "dev"]),
+        // Change nothing.
+        ("DRY_RUN", &["maintain", "redrive"]),
+        // Only this consumer group.
+        ("GROUP", &["lag", "redrive"]),
+        // The gateway's HTTP server.
+        ("HTTP_LISTEN", &["serve", "health"]),
+        ("HTTP_SECURITY_PROTOCOL", &["serve", "health"]),
+    ];
+
+    /// The arguments of the whole command tree, each with the name of its subcommand.
+    fn arguments(command: &Command) -> Vec<(&str, &clap::Arg)> {
+        let own = command.get_arguments().map(|arg| (command.get_name(), arg));
+        own.chain(command.get_subcommands().flat_map(arguments)).collect()
+    }
+
+    #[test]
+    fn no_variable_has_two_meanings() {
+        let command = with_variables(Cli::command());
+        let mut definitions: BTreeMap<&str, (BTreeSet<String>, Vec<&str>)> = BTreeMap::new();
+        for (subcommand, arg) in arguments(&command) {
+            let Some(variable) = arg.get_env().and_then(|name| name.to_str()?.strip_prefix(PREFIX)) else { continue };
+            let (meanings, subcommands) = definitions.entry(variable).or_default();
+            let help = arg.get_help().unwrap();
+            if meanings.insert(format!("{help} {:?} {:?}", arg.get_value_names(), arg.get_action())) {
+                subcommands.push(subcommand);
+            }
+        }
+        let shared = definitions.iter().map(|(variable, (_, subcommands))| (*variable, &subcommands[..]));
+        let shared: Vec<_> = shared.filter(|(_, subcommands)| subcommands.len() > 1).collect();
+        assert_eq!(shared, ONE_MEANING, "give the new flag the variable PGQUEUE_GATEWAY_<SUBCOMMAND>_<FLAG>");
+    }
+
     #[test]
     fn every_option_has_an_environment_name_made_from_its_flag() {
         let command = with_variables(Cli::command());
-        for arg in command.get_subcommands().chain([&command]).flat_map(Command::get_arguments) {
+        for (subcommand, arg) in arguments(&command) {
             assert!(arg.get_help().is_some(), "{} is not documented", arg.get_id());
             let Some(long) = arg.get_long() else { continue };
-            let expected = format!("PGQUEUE_GATEWAY_{}", long.to_uppercase().replace('-', "_"));
-            assert_eq!(arg.get_env().and_then(|e| e.to_str()), Some(expected.as_str()), "--{long}");
+            let expected = [long.to_owned(), format!("{subcommand}_{long}")]
+                .map(|name| format!("PGQUEUE_GATEWAY_{}", name.to_uppercase().replace('-', "_")));
+            assert!(expected.iter().any(|name| arg.get_env() == Some(name.as_ref())), "--{long}");
         }
         let settings = names(&command);
         for name in ["DATABASE_URL", "LOG_FORMAT", "DATA_DIR", "OFFSETS_RETENTION_CHECK_INTERVAL_MS"] {

@@ -28,7 +28,8 @@ pub(crate) struct RedriveOptions {
     group: Option<String>,
 
     /// Redrive only the records of this topic, or the records whose dead letters were written to it
-    #[arg(long, value_name = "NAME")]
+    // PGQUEUE_GATEWAY_TOPIC declares the server's topics.
+    #[arg(long, value_name = "NAME", env = "PGQUEUE_GATEWAY_REDRIVE_TOPIC")]
     topic: Option<String>,
 
     /// Maximum number of records to redrive in total; unlimited by default

@@ -21,7 +21,9 @@ async fn redrive_selects_by_group_topic_or_dead_letter_topic() {
     let database = TestDatabase::new().await;
     sqlx::raw_sql(SETUP).execute(&mut database.connection().await).await.unwrap();
     let redrive = |arguments: &[&str]| {
-        gateway(&[&["redrive", "--database-url", database.url()], arguments].concat()).output().unwrap()
+        let mut command = gateway(&[&["redrive", "--database-url", database.url()], arguments].concat());
+        // The server's topic declarations must not select records.
+        command.env("PGQUEUE_GATEWAY_TOPIC", "audit").output().unwrap()
     };
     for (arguments, requeued) in [
         (&["--group", "workers", "--dry-run"][..], 3),
