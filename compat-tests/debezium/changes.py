@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 import traceback
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -30,6 +31,8 @@ DELETE FROM orders WHERE id % 9 = {0} % 9 AND id > {0} * 20 - 100 RETURNING 'd',
 """
 #: Seconds between two turns.
 PACE = 0.2
+#: PostgreSQL's default `wal_sender_timeout` in seconds.
+DEFAULT_SENDER_TIMEOUT = 60
 
 
 class Application:
@@ -121,8 +124,8 @@ def topics(server):
 class Table:
     """The application's table, its changes so far, and the connector that captures them."""
 
-    def __init__(self, stack, server, database, page, start_worker, folder):
-        self.server, self.database, self.start_worker = server, database, start_worker
+    def __init__(self, stack, binary, server, database, page, start_worker, folder):
+        self.binary, self.server, self.database, self.start_worker = binary, server, database, start_worker
         sql(database, "CREATE TABLE orders (id int PRIMARY KEY, amount int NOT NULL)")
         sql(database, page.rights)
         self.application = Application(database)
@@ -160,6 +163,25 @@ class Table:
         slot = f"SELECT confirmed_flush_lsn >= '{written}' FROM pg_replication_slots WHERE slot_name = 'orders'"
         wait("the slot moves on", lambda: sql(self.database, slot) == ["t"])
 
+    def check_warns_only_without_the_documented_timeout(self):
+        def warns():
+            done = subprocess.run([self.binary, "check", "--database-url", self.database], capture_output=True, text=True, check=True)
+            return "wal_sender_timeout" in done.stdout
+
+        assert not warns()
+        # The connector's session keeps the value with which it started.
+        sql(self.database, "ALTER ROLE debezium RESET wal_sender_timeout")
+        assert warns()
+
+    def a_fast_shutdown_does_not_wait_for_the_default_timeout(self):
+        """Last, because it stops the server. The write leaves WAL that the connector has not confirmed."""
+        data, programs = sql(self.database, "SHOW data_directory; SELECT setting FROM pg_config WHERE name = 'BINDIR'")
+        subprocess.run(["kcat", "-P", "-b", self.server, "-t", "other"], check=True, input=b"record\n")
+        started = time.monotonic()
+        stop = [f"{programs}/pg_ctl", "stop", "--pgdata", data, "--mode", "fast", "--timeout", str(DEFAULT_SENDER_TIMEOUT)]
+        subprocess.run(stop, user=Path(data).stat().st_uid, cwd="/", check=True, capture_output=True)
+        print(f"      the shutdown took {time.monotonic() - started:.0f} s")
+
 
 class Page:
     """What an administrator is told to do."""
@@ -191,11 +213,13 @@ def main(binary, work, jars):
         def start_worker():
             return Worker(stack, server, jars, work / "plugins", folder, "connect", "json.JsonConverter")
 
-        table = Table(stack, server, url_of(data), page, start_worker, folder)
+        table = Table(stack, binary, server, url_of(data), page, start_worker, folder)
         checks = (
             table.every_change_arrives_in_order_though_the_worker_is_killed,
             table.nothing_else_is_captured,
             table.the_slot_lets_go_of_what_only_the_gateway_has_written,
+            table.check_warns_only_without_the_documented_timeout,
+            table.a_fast_shutdown_does_not_wait_for_the_default_timeout,
         )
         for check in checks:
             try:

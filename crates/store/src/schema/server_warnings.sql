@@ -29,6 +29,17 @@ SELECT format('synchronous_standby_names is %L but too few of these standbys are
  WHERE names <> '' AND coalesce(substring(names FROM '([0-9]+)\s*\(')::numeric, 1)
                        > (SELECT count(*) FROM pg_stat_replication WHERE sync_state IS DISTINCT FROM 'async')
 UNION ALL
+-- A fast shutdown waits until a logical replication client has confirmed all WAL, or has timed out.
+SELECT format('Debezium''s role %1$I has no wal_sender_timeout of 30s or less: its replication slot %2$s can delay a shutdown of '
+              'PostgreSQL, and so of all topics, by over a minute; run ALTER ROLE %1$I SET wal_sender_timeout = ''15s'' and '
+              'restart the connector', a.usename, s.slot_name)
+  FROM pg_replication_slots s JOIN pg_stat_activity a ON a.pid = s.active_pid,
+       LATERAL (SELECT coalesce((SELECT split_part(setting, '=', 2) FROM pg_db_role_setting r, unnest(r.setconfig) setting
+                                  WHERE r.setrole IN (a.usesysid, 0) AND r.setdatabase IN (a.datid, 0) AND setting LIKE 'wal_sender_timeout=%'
+                                  ORDER BY r.setrole DESC, r.setdatabase DESC LIMIT 1), current_setting('wal_sender_timeout'))) t(timeout)
+ WHERE s.slot_type = 'logical' AND a.application_name ILIKE '%debezium%'
+   AND CASE WHEN timeout ~ '^[0-9.]+$' THEN timeout || 'ms' ELSE timeout END::interval NOT BETWEEN '1 ms' AND '30 s'
+UNION ALL
 SELECT format('sequence %1$s has CACHE %2$s: records from SQL can arrive late or out of commit order; run ALTER SEQUENCE %1$s CACHE 1',
               c.oid::regclass, s.seqcache)
   FROM pg_class c JOIN relation USING (oid) JOIN pg_sequence s ON s.seqrelid = c.oid
