@@ -36,8 +36,11 @@ BEGIN
         END IF;
     END IF;
 
-    IF options->>'pgqueue.storage.format' = 'batches' AND coalesce((defaults || own)->>'cleanup.policy', '') NOT LIKE '%compact%' THEN
-        own := '{"pgqueue.storage.format": "batches"}' || own;
+    IF coalesce((defaults || own)->>'cleanup.policy', '') NOT LIKE '%compact%' THEN
+        own := (SELECT coalesce(jsonb_object_agg(o.key, o.value), '{}') FROM jsonb_each_text(options) o
+                 WHERE (o.key, o.value) = ('pgqueue.storage.format', 'batches')
+                    OR (o.key IN ('retention.ms', 'pgqueue.max_rows_per_topic', 'pgqueue.max_total_payload_bytes',
+                                  'pgqueue.aggressive_retention') AND NOT defaults ? o.key)) || own;
     END IF;
     -- ON CONFLICT would raise a serialization failure for a topic that is newer than the caller's snapshot.
     BEGIN

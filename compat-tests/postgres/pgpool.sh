@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Appends through Debian's Pgpool-II. The packages are unpacked instead of installed, so that no service starts.
+# Tests with Debian's Pgpool-II. The packages are unpacked instead of installed, so that no service starts.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)

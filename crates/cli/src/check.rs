@@ -3,19 +3,34 @@
 use gateway::{
     check_certificates,
     config::{Config, ListenerConfig, ServerConfig},
-    declared_topics, diagnostics,
+    declared_topics,
+    diagnostics::{self, Finding, Label},
 };
 use store::{Store, StoreConfig};
 
-use crate::{failure::Failure, output};
+use crate::{
+    connection_limit::{Fit, Probe, RunningGateways},
+    failure::Failure,
+    output,
+};
 
 pub(crate) async fn run(config: Config) -> Result<(), Failure> {
-    let Config { store: StoreConfig { postgres, replicas, .. }, server } = config;
+    let Config { store: StoreConfig { postgres, replicas, .. }, server } = config.clone();
     let declared = declared_topics::read(&server.topics.declared).map_err(Failure::refused)?;
     check_certificates(&server).map_err(Failure::refused)?;
+    let probe = Probe::new(&config).map_err(Failure::refused)?;
+    let wanted = probe.wanted();
+    let limit = check_connection_limit(probe).await;
     let store = Store::connect(StoreConfig { postgres: postgres.clone(), replicas, ..StoreConfig::default() });
     let store = store.map_err(Failure::refused)?;
-    let setup = diagnostics::check_setup(&store, &server).await.map_err(Failure::failed)?;
+    // A very low limit also keeps the checks from connecting, so it explains their failure.
+    let too_few = limit.as_ref().filter(|finding| finding.label == Label::Missing);
+    let setup = diagnostics::check_setup(&store, &server).await;
+    let mut setup =
+        setup.map_err(|error| too_few.map_or(Failure::failed(error), |limit| Failure::failed(&limit.text)))?;
+    let pgpool = store.schema.pgpool_problems(wanted).await.map_err(Failure::failed)?;
+    setup.is_usable &= too_few.is_none() && pgpool.is_empty();
+    setup.findings.extend(pgpool.into_iter().map(|text| Finding { label: Label::Unsafe, text }).chain(limit));
     let mut lines = vec![
         format!("gateway     {}", env!("CARGO_PKG_VERSION")),
         format!("PostgreSQL  {}", setup.server_version),
@@ -37,6 +52,16 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
     } else {
         Err(Failure::failed("the database is not usable; fix the items listed as \"missing\" or \"unsafe\""))
     }
+}
+
+async fn check_connection_limit(probe: Probe) -> Option<Finding> {
+    let (label, text) = match probe.measure(RunningGateways::MayBeThisOne).await {
+        Ok(Fit::Fits) => return None,
+        Ok(Fit::Lowered { reason, .. }) => (Label::Warning, reason),
+        Ok(Fit::TooFew { reason }) => (Label::Missing, reason),
+        Err(error) => (Label::Warning, format!("cannot check the connection limits: {error}")),
+    };
+    Some(Finding { label, text })
 }
 
 /// Where clients would come in, and where anybody could.

@@ -19,6 +19,12 @@ const UNCHANGED: &[(&str, &str)] = &[
     ("DATAHUB_PGQUEUE_MIN_CONNECTIONS", "db_min_connections"),
     ("DATAHUB_PGQUEUE_MAX_CONNECTIONS", "db_max_connections"),
     ("DATAHUB_PGQUEUE_TOPIC_DEFAULT_PARTITION_COUNT", "num_partitions"),
+    ("DATAHUB_PGQUEUE_RETENTION_MAX_AGE_SECONDS", "new_topic_retention_seconds"),
+    ("DATAHUB_PGQUEUE_TOPIC_DEFAULT_MAX_ROWS_PER_TOPIC", "new_topic_max_rows"),
+    ("DATAHUB_PGQUEUE_TOPIC_DEFAULT_MAX_TOTAL_PAYLOAD_BYTES", "new_topic_max_payload_bytes"),
+    ("DATAHUB_PGQUEUE_TOPIC_DEFAULT_AGGRESSIVE_RETENTION", "new_topic_aggressive_retention"),
+    ("DATAHUB_PGQUEUE_RETENTION_PARTMAN_INTERVAL", "time_partition_interval"),
+    ("DATAHUB_PGQUEUE_RETENTION_PARTMAN_PREMAKE", "time_partition_premake"),
 ];
 
 /// Defaults by id of the flag. An empty variable counts as unset, as compose files write it.

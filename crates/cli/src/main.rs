@@ -1,6 +1,7 @@
 //! The `pgqueue-gateway` binary: settings, subcommands, exit codes.
 
 mod check;
+mod connection_limit;
 mod convert;
 mod datahub;
 mod dev;

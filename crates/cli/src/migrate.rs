@@ -1,6 +1,6 @@
 //! `migrate`: brings the schema up to date and ends.
 
-use store::{DriftReport, PostgresConfig, Store, StoreConfig};
+use store::{Drift, DriftReport, PostgresConfig, Store, StoreConfig};
 
 use crate::{failure::Failure, output};
 
@@ -12,21 +12,25 @@ pub(crate) async fn run(postgres: PostgresConfig) -> Result<(), Failure> {
         applied => format!("schema {}: applied {} migration scripts", postgres.schema, applied.len()),
     }];
     lines.extend(report.time_partitions.created.iter().map(|partition| format!("created time partition {partition}")));
-    let advanced = store.recovery.advance_sequences().await.map_err(Failure::failed)?;
-    lines.extend(advanced.iter().map(|sequence| format!("advanced sequence {sequence} past the stored IDs")));
+    // The function may be among the objects that are still missing.
+    if !report.drift.remaining.iter().any(|drift| drift.is_unsafe) {
+        let advanced = store.recovery.advance_sequences().await.map_err(Failure::failed)?;
+        lines.extend(advanced.iter().map(|sequence| format!("advanced sequence {sequence} past the stored IDs")));
+    }
     if !report.indexes_complete {
         lines.push("an index is incomplete: run migrate again, or run serve without --no-migrate".to_owned());
     }
     let DriftReport { repaired, remaining } = report.drift;
     lines.extend(repaired.iter().map(|drift| format!("repaired: {}", drift.description)));
-    lines.extend(remaining.iter().map(|drift| {
-        format!("not repaired: {}; run as the object's owner or the grantor: {}", drift.description, drift.repair)
+    lines.extend(remaining.iter().map(|Drift { description, repair, .. }| match repair {
+        Some(repair) => format!("not repaired: {description}; run as the object's owner or the grantor: {repair}"),
+        None => format!("not repaired: {description}"),
     }));
     store.close().await;
     output::print(&lines)?;
     if remaining.iter().any(|drift| drift.is_unsafe) {
         return Err(Failure::failed(
-            "some unsafe privileges or triggers could not be repaired; run the statements listed as \"not repaired\"",
+            "some unsafe objects or privileges could not be repaired; fix the items listed as \"not repaired\"",
         ));
     }
     Ok(())

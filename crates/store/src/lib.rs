@@ -38,7 +38,7 @@ pub use catalog::{
     SubjectStrategy, Topic, TopicConfig, TopicRef, TopicSize, TopicSummary, retention_seconds,
 };
 pub use cluster::{Cluster, Heartbeat, Leadership, Node, Slot, SlotLease, Slots, StalledSessions};
-pub use config::{AppendConfig, PostgresConfig, ReplicaConfig, RetentionConfig, StoreConfig};
+pub use config::{AppendConfig, NewTopicRetention, PostgresConfig, ReplicaConfig, RetentionConfig, StoreConfig};
 pub use contention::WriteLimits;
 pub use conversion::Conversion;
 pub use database::{PoolUse, Tables};
@@ -69,8 +69,9 @@ pub use registry::{
 pub use replicas::{ReplicaReads, ReplicaState, ReplicaStatus, Replicas};
 pub use retention::{Abandoned, ExpiredRecords, Removed, Retention};
 pub use schema::{
-    Drift, DriftReport, MigrateReport, OldestSnapshot, PartitionInterval, PartitionManager, Schema, SchemaProfile,
-    SchemaStatus, ServerLoad, TableUsage, TimeCoverage, TimePartitions, Usage,
+    AccessLevel, ConnectionLimit, CredentialAccess, Drift, DriftReport, MigrateReport, OldestSnapshot,
+    PartitionInterval, PartitionManager, Schema, SchemaProfile, SchemaStatus, ServerLoad, TableUsage, TimeCoverage,
+    TimePartitions, Usage,
 };
 pub use security::{Acl, DelegationToken, ScramChange, ScramCredential, ScramLookup, Security};
 pub use store::Store;

@@ -20,7 +20,11 @@ pub struct Server {
 
 impl Server {
     pub fn start(database: &TestDatabase, filter: &str, options: &[&str]) -> Server {
-        let mut child = gateway(&["serve", "--database-url", database.url(), "--log-format", "json", "--log", filter])
+        Server::start_at(database.url(), filter, options)
+    }
+
+    pub fn start_at(url: &str, filter: &str, options: &[&str]) -> Server {
+        let mut child = gateway(&["serve", "--database-url", url, "--log-format", "json", "--log", filter])
             .env("PGQUEUE_GATEWAY_LISTEN", "127.0.0.1:0")
             .args(["--http-listen", "127.0.0.1:0"])
             .args(options)

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use store::{Drift, StoreError};
+use store::{AccessLevel, Drift, StoreError};
 use tracing::{info, warn};
 
 use super::startup_settings;
@@ -20,6 +20,11 @@ pub(crate) async fn prepare(shared: &Shared) -> Result<(), StoreError> {
     // Advisory: a role that cannot read the statistics views can still serve.
     for warning in warnings.unwrap_or_default() {
         warn!("{warning}");
+    }
+    for access in shared.store.schema.credential_access().await.unwrap_or_default() {
+        if access.level != AccessLevel::Deliberate {
+            warn!("{}", access.description);
+        }
     }
     shared.authorizer.refresh(&shared.store.security).await?;
     let topics = &shared.config.topics;
@@ -43,7 +48,8 @@ async fn prepare_schema(shared: &Shared) -> Result<(), StoreError> {
 
 fn warn_about_drift(found: &[Drift]) {
     for drift in found {
-        warn!(drift = drift.description, "found schema drift; run `pgqueue-gateway migrate` as the object's owner");
+        let remedy = drift.repair.as_ref().map_or("", |_| "; run `pgqueue-gateway migrate` as the object's owner");
+        warn!(drift = drift.description, "found schema drift{remedy}");
     }
 }
 

@@ -61,7 +61,7 @@ fn topic_options(config: &ServerConfig, store: &Store) -> BTreeMap<String, Strin
     let defaults = Config::defaults();
     let defaults = entries(&defaults.server.topics, defaults.store.append.default_storage_format);
     let options = entries(&config.topics, store.config().append.default_storage_format);
-    options.into_iter().filter(|option| !defaults.contains(option)).collect()
+    options.into_iter().filter(|option| !defaults.contains(option)).chain(store.config().new_topics.configs()).collect()
 }
 
 /// Returns the previous configurations if they were different.

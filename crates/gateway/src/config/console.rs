@@ -51,7 +51,8 @@ impl ConsoleConfig {
     }
 
     /// The size of the pool for reading records.
-    pub(crate) fn connections(&self) -> u32 {
+    #[must_use]
+    pub fn connections(&self) -> u32 {
         2 * self.console_max_searches + Self::MAX_PAGE_READS
     }
 }

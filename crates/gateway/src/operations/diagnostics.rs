@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt};
 
-use store::{ReplicaState, ReplicaStatus, SchemaStatus, Store, StoreError};
+use store::{AccessLevel, ReplicaState, ReplicaStatus, SchemaStatus, Store, StoreError};
 
 use super::declared_topics;
 use crate::config::{DeclaredTopic, ServerConfig};
@@ -37,8 +37,8 @@ pub struct SetupReport {
 }
 
 /// The words with which remedies begin.
-const IMPERATIVES: [&str; 10] =
-    ["add", "for bulk writes,", "give", "grant", "run", "separate", "set", "start", "unschedule", "use"];
+const IMPERATIVES: [&str; 11] =
+    ["add", "for bulk writes,", "give", "grant", "restore", "run", "separate", "set", "start", "unschedule", "use"];
 
 impl Label {
     fn of(self, text: impl fmt::Display) -> Finding {
@@ -75,7 +75,9 @@ impl fmt::Display for Finding {
 /// The database cannot be queried.
 pub async fn check_setup(store: &Store, server: &ServerConfig) -> Result<SetupReport, StoreError> {
     let mut status = store.schema.schema_status().await?;
-    if status.missing.is_empty() {
+    let drift = store.schema.find_drift().await?;
+    let is_intact = !drift.iter().any(|drift| drift.is_unsafe);
+    if status.missing.is_empty() && is_intact {
         check_sequences(store, &mut status).await?;
     }
     let mut findings: Vec<_> = server.warnings().iter().map(|warning| Label::Warning.of(warning)).collect();
@@ -87,21 +89,35 @@ pub async fn check_setup(store: &Store, server: &ServerConfig) -> Result<SetupRe
     findings.extend(warnings.iter().map(|warning| Label::Warning.of(warning)));
     // If this query fails, so has the one above.
     findings.extend(store.schema.tuning_advice().await.iter().flatten().map(|advice| Label::Tuning.of(advice)));
-    let drift = store.schema.find_drift().await?;
     findings.extend(drift.iter().map(|drift| {
         let label = if drift.is_unsafe { Label::Unsafe } else { Label::Warning };
-        label.of(format_args!("{}; run pgqueue-gateway migrate", drift.description))
+        let remedy = drift.repair.as_ref().map_or("", |_| "; run pgqueue-gateway migrate");
+        label.of(format_args!("{}{remedy}", drift.description))
     }));
-    let is_usable = status.missing.is_empty() && !drift.iter().any(|drift| drift.is_unsafe);
-    if is_usable {
-        let grants = store.schema.missing_grants().await?;
-        findings.extend(
-            grants
-                .iter()
-                .map(|grant| Label::Warning.of(format_args!("this role lacks a privilege for serving: {grant}"))),
-        );
+    if status.missing.is_empty() && is_intact {
+        findings.extend(check_privileges(store, server).await?);
     }
+    let is_usable = findings.iter().all(|finding| finding.label > Label::Unsafe);
     Ok(SetupReport { server_version: status.server_version, findings, is_usable })
+}
+
+async fn check_privileges(store: &Store, server: &ServerConfig) -> Result<Vec<Finding>, StoreError> {
+    let mut findings = Vec::new();
+    for grant in store.schema.missing_grants().await? {
+        // Without --no-migrate, this may be a monitoring role. `maintain` or pg_partman can create the time partitions.
+        let is_required = server.no_migrate && !grant.contains("kafka_add_time_partition");
+        let label = if is_required { Label::Missing } else { Label::Warning };
+        findings.push(label.of(format_args!("this role lacks a privilege for serving: {grant}")));
+    }
+    for access in store.schema.credential_access().await? {
+        let label = match access.level {
+            AccessLevel::Write => Label::Unsafe,
+            AccessLevel::Read => Label::Warning,
+            AccessLevel::Deliberate => Label::Note,
+        };
+        findings.push(label.of(access.description));
+    }
+    Ok(findings)
 }
 
 /// Checks the topics, groups and read replicas of a usable database.

@@ -87,10 +87,15 @@ impl Catalog {
         let defaults = self.config_statements.topic_defaults().fetch_one(&mut *transaction).await?;
         let defaults = read_configs(&defaults, "configs")?;
         let mut configs = new.configs.clone();
-        if self.db.config().append.default_storage_format == StorageFormat::Batches
-            && !TopicConfig::parse(&configs, &defaults).compacted
-        {
-            configs.entry(STORAGE_FORMAT.to_owned()).or_insert_with(|| StorageFormat::Batches.name().to_owned());
+        if !TopicConfig::parse(&configs, &defaults).compacted {
+            if self.db.config().append.default_storage_format == StorageFormat::Batches {
+                configs.entry(STORAGE_FORMAT.to_owned()).or_insert_with(|| StorageFormat::Batches.name().to_owned());
+            }
+            for (name, value) in self.db.config().new_topics.configs() {
+                if !defaults.contains_key(&name) {
+                    configs.entry(name).or_insert(value);
+                }
+            }
         }
         let columns = Columns::of(&configs, &defaults);
         let statement = self.statements.create_topic().bind(&new.name).bind(new.partition_count);

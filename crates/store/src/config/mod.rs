@@ -2,6 +2,7 @@
 //! gateway; the others have one value everywhere but in tests.
 
 mod append;
+mod new_topics;
 mod postgres;
 mod replicas;
 mod retention;
@@ -12,6 +13,7 @@ use clap::{Args, Command, FromArgMatches};
 
 use crate::{database::Tables, error::StoreError};
 pub use append::AppendConfig;
+pub use new_topics::NewTopicRetention;
 pub use postgres::PostgresConfig;
 pub use replicas::ReplicaConfig;
 pub use retention::RetentionConfig;
@@ -27,6 +29,9 @@ pub struct StoreConfig {
 
     #[command(flatten)]
     pub retention: RetentionConfig,
+
+    #[command(flatten)]
+    pub new_topics: NewTopicRetention,
 
     #[command(flatten)]
     pub replicas: ReplicaConfig,
@@ -75,6 +80,12 @@ impl StoreConfig {
         config
     }
 
+    /// The lowest valid `--db-max-connections`: the writers' connections and one for each of the other two pools.
+    #[must_use]
+    pub fn fewest_connections(&self) -> u32 {
+        self.append.connections() + 2
+    }
+
     /// Refuses what each flag allows and cannot work together.
     ///
     /// # Errors
@@ -87,12 +98,11 @@ impl StoreConfig {
             let reason = format!("--db-min-connections {min} must not exceed --db-max-connections {max}");
             return Err(StoreError::InvalidConfig(reason));
         }
-        let writing = self.append.connections();
-        if *max < writing + 2 {
+        if *max < self.fewest_connections() {
             let reason = format!(
                 "--db-max-connections {max} is too low for --append-writers {}; raise it to at least {}",
                 self.append.append_writers,
-                writing + 2
+                self.fewest_connections()
             );
             return Err(StoreError::InvalidConfig(reason));
         }

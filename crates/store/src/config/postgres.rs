@@ -50,6 +50,12 @@ pub struct PostgresConfig {
     #[arg(long, default_value = "lean", value_name = "PROFILE")]
     pub schema_profile: SchemaProfile,
 
+    /// Other database roles that may read and change credentials and ACLs, comma-separated
+    ///
+    /// `check` does not report these roles, and a new installation keeps their default privileges.
+    #[arg(long, value_name = "ROLES", value_delimiter = ',')]
+    pub trusted_database_roles: Vec<String>,
+
     /// Minimum number of pooled connections to keep open when idle
     ///
     /// They are split between the two pools described under `--db-max-connections`.
@@ -63,7 +69,8 @@ pub struct PostgresConfig {
     /// wait for locks.
     ///
     /// In addition, the gateway uses one connection for the coordinator lease, one for LISTEN, one per host of a
-    /// multi-host URL, two during a migration, and those of the console.
+    /// multi-host URL, two during a migration, and those of the console. The gateway lowers this option at startup if
+    /// a connection limit requires it.
     #[arg(long, default_value_t = 16, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub db_max_connections: u32,
 

@@ -102,9 +102,9 @@ impl Database {
     /// To be asked before anything is done with the database.
     ///
     /// # Errors
-    /// [`StoreError::SchemaNotReady`] if a pooler loses prepared statements.
+    /// [`StoreError::SchemaNotReady`] if a pooler loses prepared statements or commits.
     pub(crate) async fn check_pooler(&self) -> Result<(), StoreError> {
-        let check = async { pooler::check_statements(self.inner.primary.pools().await?.server()).await };
+        let check = async { pooler::check_primary(self.inner.primary.pools().await?.server()).await };
         self.inner.pooler.get_or_try_init(|| check).await.copied()
     }
 
@@ -175,7 +175,7 @@ impl Database {
     }
 
     /// Whether connections to the primary go through a connection pooler.
-    pub(super) fn is_pooled(&self) -> bool {
+    pub(crate) fn is_pooled(&self) -> bool {
         self.inner.primary.pools_now().is_none_or(|pools| pools.server().is_pooled())
     }
 

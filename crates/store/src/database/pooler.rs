@@ -1,7 +1,7 @@
 //! What a pooler in transaction mode does to sessions (B053): it gives that of one client to another one between two
 //! transactions. Both questions are asked with two connections, of which the other one takes the session of the first.
 
-use sqlx::{AssertSqlSafe, Connection, PgConnection, Row};
+use sqlx::{AssertSqlSafe, Connection, Executor, PgConnection, Row, SqlSafeStr};
 use uuid::Uuid;
 
 use super::transport::Server;
@@ -9,6 +9,35 @@ use crate::error::{POOLER_LOSES_STATEMENTS, StoreError};
 
 /// How often it is tried: a third client may have been quicker.
 const ROUNDS: usize = 16;
+
+/// Verifies that a pooler in front of the primary keeps prepared statements and lets single statements commit.
+///
+/// # Errors
+/// [`StoreError::SchemaNotReady`] with the remedy if it does not. Others if the server cannot be queried.
+pub(super) async fn check_primary(server: &Server) -> Result<(), StoreError> {
+    check_statements(server).await?;
+    let mut connection = server.connect().await?;
+    let is_left_open = leaves_transactions_open(&mut connection).await;
+    let _ = connection.close().await; // the result is what counts
+    if is_left_open? {
+        let reason = "the connection pooler starts transactions of its own and leaves them open, as Pgpool-II does in \
+             raw mode, so acknowledged writes would be lost; set backend_clustering_mode to streaming_replication, or \
+             connect to PostgreSQL directly";
+        return Err(StoreError::SchemaNotReady(reason.to_owned()));
+    }
+    Ok(())
+}
+
+/// Pgpool-II sends BEGIN when it sees a write being prepared. This write is never executed, so it needs no privilege.
+async fn leaves_transactions_open(connection: &mut PgConnection) -> Result<bool, sqlx::Error> {
+    match connection.prepare("DELETE FROM pg_catalog.pg_description WHERE false".into_sql_str()).await {
+        Ok(_) | Err(sqlx::Error::Database(_)) => {}
+        Err(error) => return Err(error),
+    }
+    sqlx::raw_sql("SELECT set_config('pgqueue.probe', 'set', true)").execute(&mut *connection).await?;
+    let is_still_set = "SELECT coalesce(current_setting('pgqueue.probe', true) = 'set', false)";
+    sqlx::raw_sql(is_still_set).fetch_one(connection).await?.try_get(0)
+}
 
 /// # Errors
 /// [`StoreError::SchemaNotReady`] with what to do if the first does not find its prepared statement again: it might even

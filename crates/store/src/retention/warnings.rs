@@ -1,4 +1,4 @@
-//! Detects maintenance by other programs that conflicts with topic policies (storage.md D15, D17).
+//! Detects other programs' maintenance and reads that conflict with topic policies (storage.md D14, D15, D17).
 
 use sqlx::Row;
 
@@ -6,7 +6,7 @@ use super::handle::Retention;
 use crate::error::StoreError;
 
 impl Retention {
-    /// One message for each way in which another program may delete records that a topic should retain, with the remedy.
+    /// One message for each way in which another program may delete or misread a topic's records, with the remedy.
     ///
     /// # Errors
     /// If the query fails.

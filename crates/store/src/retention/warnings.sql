@@ -1,4 +1,4 @@
--- Conflicts between topic policies and other programs that maintain the same tables.
+-- Conflicts between topic policies and other programs that use the same tables.
 WITH partman AS MATERIALIZED (
     SELECT * FROM {kafka_partman_config}()
 ), policy AS MATERIALIZED (
@@ -26,6 +26,21 @@ WITH partman AS MATERIALIZED (
       FROM {topic} t
      WHERE t.kafka_deleted_at IS NULL AND t.retention_max_age_seconds > 0
        AND {kafka_age_seconds}(t.kafka_config->>'retention.ms') NOT BETWEEN 1 AND t.retention_max_age_seconds
+     UNION ALL
+    -- DataHub's clients set a content type on every topic that they write to (storage.md D14).
+    SELECT t.topic_name,
+           'DataHub''s Events API reads rows with priority -1 as Avro and fails on them; Kafka transactions, batch storage, '
+           'compaction or a restore put such rows in these topics',
+           'Use the rows format without transactions or compaction for topics that the API reads, and move its consumers '
+           'past these rows'
+      FROM {topic} t
+     WHERE t.kafka_deleted_at IS NULL
+       AND (t.default_content_type_id IS NOT NULL OR t.topic_name ~ 'PlatformEvent_v1|MetadataChangeLog_(Versioned|Timeseries)_v1')
+       AND (t.kafka_config->>'pgqueue.storage.format' = 'batches'
+            OR EXISTS (SELECT FROM generate_series(0, t.partition_count - 1) p(id),
+                              LATERAL (SELECT FROM {message} m
+                                        WHERE m.topic_id = t.id AND m.partition_id = p.id AND m.priority = -1
+                                        ORDER BY m.enqueue_seq LIMIT 1) found))
 )
 SELECT format('%s: %s%s. %s', problem, array_to_string((array_agg(topic_name ORDER BY topic_name))[:20], ', '),
               CASE WHEN count(*) > 20 THEN format(' and %s more', count(*) - 20) END, remedy) AS warning

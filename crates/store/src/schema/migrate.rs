@@ -7,6 +7,7 @@
 mod declared;
 mod deferred;
 mod drift;
+mod layout;
 mod lock;
 mod script;
 mod server;
@@ -22,6 +23,7 @@ use sqlx::{Connection, PgConnection};
 use tokio::time::{Instant, timeout};
 
 use super::{
+    credential_access,
     ddl::{self, DdlLimits},
     handle::Schema,
     time_partitions::TimePartitions,
@@ -77,7 +79,7 @@ impl Schema {
         Ok(status)
     }
 
-    /// Privileges and triggers that differ from the migration scripts. [`Schema::migrate`] repairs them.
+    /// Objects and privileges that differ from the migration scripts. [`Schema::migrate`] repairs those that it can.
     ///
     /// # Errors
     /// Only if the database cannot be queried.
@@ -169,7 +171,7 @@ async fn apply(
     }
     for script in pending {
         tracing::debug!(script = script.name, "applying a migration script");
-        run(connection, tables, lock, script, limits).await?;
+        run(connection, tables, lock, script, config).await?;
         applied.push(script.name.to_owned());
     }
     if !applied.is_empty() {
@@ -191,15 +193,17 @@ async fn run(
     tables: &Tables,
     lock: &mut MigrationLock,
     script: &Script,
-    limits: DdlLimits,
+    config: &PostgresConfig,
 ) -> Result<(), StoreError> {
+    let limits = DdlLimits { give_up_after: config.migration_timeout };
     let steps = script.steps(tables);
     let last = steps.len().saturating_sub(1);
     for (number, step) in steps.into_iter().enumerate() {
         let in_step = |error: StoreError| error.in_context(&format!("migration {}, {}", script.name, step.title));
         lock.check().await.map_err(in_step)?;
         let grants = grant_new_functions(connection, &step.sql).await.map_err(in_step)?;
-        let mut sql = format!("{}{grants}", step.sql);
+        let revokes = credential_access::revoke_defaults(connection, tables, &config.trusted_database_roles, &step.sql);
+        let mut sql = format!("{}{grants}{}", step.sql, revokes.await.map_err(in_step)?);
         if number == last {
             sql.push_str(&format!(
                 "\n; INSERT INTO {} (script, checksum) VALUES ('{}', '{}') ON CONFLICT (script) \

@@ -13,6 +13,7 @@ mod conversion;
 mod dead_queue;
 mod deleted_records;
 mod deleted_rows;
+mod dropped_objects;
 mod ends;
 mod expiry;
 mod groups;

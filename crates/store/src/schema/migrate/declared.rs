@@ -5,10 +5,13 @@
 
 use serde::Serialize;
 
-use super::script::{REPEATABLE, VERSIONED};
+use super::{
+    layout::Layout,
+    script::{REPEATABLE, SchemaProfile, Script, VERSIONED},
+};
 use crate::database::Tables;
 
-/// The parameter of `drift.sql`.
+/// The parameter of `drift.sql` and `layout.sql`.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Declared {
     functions: Vec<Function>,
@@ -17,6 +20,8 @@ pub(super) struct Declared {
     tables: Vec<String>,
     /// In script order, in which a view follows the views that it reads.
     views: Vec<View>,
+    #[serde(flatten)]
+    layout: Layout,
 }
 
 #[derive(Debug, Serialize)]
@@ -32,6 +37,22 @@ struct Function {
     is_definer: bool,
     allows_public: bool,
     search_path: Option<String>,
+    /// The names of the other settings in its SET clauses.
+    settings: Vec<String>,
+    /// As in `pg_proc.provolatile`.
+    volatility: char,
+    is_strict: bool,
+    /// The CREATE statement up to the body.
+    header: String,
+    body: String,
+}
+
+/// A DDL statement without comments.
+struct Statement {
+    /// For a function, up to its body.
+    text: String,
+    /// A function's body as PostgreSQL stores it.
+    body: String,
 }
 
 #[derive(Debug, Serialize)]
@@ -46,22 +67,30 @@ struct Trigger {
 impl Declared {
     pub(super) fn from_scripts(tables: &Tables) -> Declared {
         let mut declared = Declared { tables: vec![tables.kafka_migration.clone()], ..Declared::default() };
-        for step in VERSIONED.iter().chain(&REPEATABLE).flat_map(|script| script.steps(tables)) {
-            for statement in statements(&step.sql) {
-                declared.apply(&statement);
-            }
-        }
+        let mut pgqueue = Declared::default();
+        pgqueue.apply_script(SchemaProfile::Lean.first_script(), tables);
+        declared.layout = pgqueue.layout;
+        declared.layout.keep_common_parts();
+        VERSIONED.iter().chain(&REPEATABLE).for_each(|script| declared.apply_script(script, tables));
         declared
     }
 
+    fn apply_script(&mut self, script: &Script, tables: &Tables) {
+        for step in script.steps(tables) {
+            statements(&step.sql).iter().for_each(|statement| self.apply(statement));
+        }
+    }
+
     /// A later statement replaces an earlier one for the same object.
-    fn apply(&mut self, statement: &str) {
+    fn apply(&mut self, Statement { text, body }: &Statement) {
+        let statement = text.as_str();
         let optional = ["OR", "REPLACE", "CONSTRAINT", "UNLOGGED", "IF", "NOT", "EXISTS"];
         let words: Vec<&str> = statement.split_whitespace().filter(|word| !optional.contains(word)).collect();
         let relation = words.iter().skip_while(|word| **word != "ON").nth(1).copied().unwrap_or_default();
+        self.layout.apply(statement, &words);
         match words[..] {
             ["CREATE", "FUNCTION", ..] => {
-                if let Some(function) = Function::parse(statement) {
+                if let Some(function) = Function::parse(statement, body) {
                     self.functions.retain(|earlier| earlier.signature != function.signature);
                     self.functions.push(function);
                 }
@@ -100,7 +129,7 @@ pub(super) fn public_functions(sql: &str) -> Vec<String> {
 }
 
 impl Function {
-    fn parse(statement: &str) -> Option<Function> {
+    fn parse(statement: &str, body: &str) -> Option<Function> {
         let (name, rest) = statement.split_once("FUNCTION ")?.1.split_once('(')?;
         let mut depth = 0;
         let mut parameters = String::new();
@@ -117,7 +146,15 @@ impl Function {
         let types: Vec<String> = parameters.split(',').filter_map(input_type).collect();
         let is_definer = rest.contains("SECURITY DEFINER");
         let search_path = rest.lines().find_map(|line| line.strip_prefix("SET search_path = "));
+        let words: Vec<&str> = rest.split_whitespace().collect();
+        let settings = words.windows(2).filter(|pair| pair[0] == "SET" && pair[1] != "search_path");
+        let volatility = [("IMMUTABLE", 'i'), ("STABLE", 's')].into_iter().find(|(word, _)| words.contains(word));
         Some(Function {
+            settings: settings.map(|pair| pair[1].to_lowercase()).collect(),
+            volatility: volatility.map_or('v', |(_, code)| code),
+            is_strict: words.contains(&"STRICT"),
+            header: statement.to_owned(),
+            body: body.to_owned(),
             signature: format!("{name}({})", types.join(", ")),
             is_definer,
             allows_public: !is_definer,
@@ -135,21 +172,30 @@ fn input_type(parameter: &str) -> Option<String> {
     }
 }
 
-/// The DDL statements without comments; a function up to its body.
-fn statements(sql: &str) -> Vec<String> {
+fn statements(sql: &str) -> Vec<Statement> {
     let mut statements = Vec::new();
-    let mut lines = sql.lines().map(|line| line.split_once("--").map_or(line, |(code, _)| code));
-    while let Some(first) = lines.find(|line| ["CREATE ", "ALTER ", "DROP "].iter().any(|verb| line.starts_with(verb)))
-    {
-        let mut statement = Vec::new();
-        for line in std::iter::once(first).chain(&mut lines) {
-            let end = line.find("AS $").or_else(|| line.find(';'));
-            statement.push(&line[..end.unwrap_or(line.len())]);
-            if end.is_some() {
-                break;
-            }
+    // A step ends without a semicolon.
+    let sql = format!("{sql}\n;");
+    let mut rest = sql.as_str();
+    let mut text: Vec<&str> = Vec::new();
+    while !rest.is_empty() {
+        let (line, next) = rest.split_once('\n').unwrap_or((rest, ""));
+        let start = std::mem::replace(&mut rest, next);
+        if text.is_empty() && !["CREATE ", "ALTER ", "DROP "].iter().any(|verb| line.starts_with(verb)) {
+            continue;
         }
-        statements.push(statement.join("\n"));
+        let code = line.split_once("--").map_or(line, |(code, _)| code);
+        let end = code.find("AS $$").or_else(|| code.find(';'));
+        text.push(&code[..end.unwrap_or(code.len())]);
+        if let Some(end) = end {
+            let quoted = start[end..].strip_prefix("AS $$").and_then(|quoted| quoted.split_once("$$"));
+            let body;
+            (body, rest) = quoted.unwrap_or(("", rest));
+            statements.push(Statement {
+                text: std::mem::take(&mut text).join("\n").trim_end().to_owned(),
+                body: body.to_owned(),
+            });
+        }
     }
     statements
 }

@@ -1,8 +1,8 @@
-//! Finds and repairs privileges, triggers and views that differ from the migration scripts (docs/postgres.md).
+//! Finds and repairs objects and privileges that differ from the migration scripts (docs/postgres.md).
 
 use std::time::Duration;
 
-use sqlx::{PgConnection, Row, types::Json};
+use sqlx::{AssertSqlSafe, PgConnection, Row, postgres::PgRow, types::Json};
 use tokio::time::Instant;
 
 use super::{declared::Declared, lock::MigrationLock, status::Facts};
@@ -21,15 +21,15 @@ pub struct Drift {
     pub description: String,
     /// Whether it puts data at risk. Otherwise another safeguard still holds.
     pub is_unsafe: bool,
-    /// The SQL that repairs it.
-    pub repair: String,
+    /// The SQL that repairs it. `None` if an operator must, in which case the description ends with the remedy.
+    pub repair: Option<String>,
 }
 
 /// The outcome of the repairs in a migration.
 #[derive(Debug, Clone, Default)]
 pub struct DriftReport {
     pub repaired: Vec<Drift>,
-    /// The role does not own the object, or its table was locked.
+    /// There is no automatic repair, the role does not own the object, or its table was locked.
     pub remaining: Vec<Drift>,
 }
 
@@ -38,13 +38,24 @@ pub(super) async fn find(connection: &mut PgConnection, tables: &Tables) -> Resu
     if !Facts::gather(connection, tables).await?.is_this_version() {
         return Ok(Vec::new());
     }
-    let rows = sqlx::query(include_str!("drift.sql"))
-        .bind(Json(Declared::from_scripts(tables)))
+    let declared = Json(Declared::from_scripts(tables));
+    let layout = sqlx::query(include_str!("layout.sql")).bind(&declared).bind(&tables.message);
+    let mut found = read(&layout.fetch_all(&mut *connection).await?)?;
+    // Function signatures name the row types of tables, and the repairs below need the columns.
+    if found.iter().any(|drift| drift.is_unsafe && drift.repair.is_none()) {
+        return Ok(found);
+    }
+    let objects = sqlx::query(include_str!("drift.sql"))
+        .bind(&declared)
         .bind(&tables.message)
         .bind([tables.kafka_scram_credential.as_str()])
-        .bind(&tables.kafka_migration)
-        .fetch_all(connection)
-        .await?;
+        .bind(&tables.kafka_migration);
+    found.extend(read(&objects.fetch_all(&mut *connection).await?)?);
+    found.extend(missing_rows(connection, tables).await?);
+    Ok(found)
+}
+
+fn read(rows: &[PgRow]) -> Result<Vec<Drift>, StoreError> {
     rows.iter()
         .map(|row| {
             Ok(Drift {
@@ -56,6 +67,32 @@ pub(super) async fn find(connection: &mut PgConnection, tables: &Tables) -> Resu
         .collect()
 }
 
+/// The rows that the migrations insert and that gateways only update. New ones would repeat epochs and fencing tokens.
+async fn missing_rows(connection: &mut PgConnection, tables: &Tables) -> Result<Vec<Drift>, StoreError> {
+    let (cluster, slots) = (&tables.kafka_cluster, &tables.kafka_coordinator_slot);
+    // A start must not wait for another session's lock.
+    let is_locked = sqlx::query_scalar(
+        "SELECT EXISTS (SELECT FROM pg_locks \
+          WHERE relation IN (to_regclass($1), to_regclass($2)) AND mode = 'AccessExclusiveLock')",
+    );
+    if is_locked.bind(cluster).bind(slots).fetch_one(&mut *connection).await? {
+        return Ok(Vec::new());
+    }
+    let query = format!(
+        "SELECT format('rows of table %s are missing; restore them from a backup', name) AS description, \
+                true AS is_unsafe, NULL::text AS repair \
+           FROM (SELECT $1::text FROM {cluster} HAVING count(*) = 0 \
+                 UNION ALL SELECT $2::text FROM {slots} HAVING count(*) <> coalesce(max(slot), 0) + 1) incomplete(name) \
+          WHERE NOT row_security_active(name)"
+    );
+    let rows = sqlx::query(AssertSqlSafe(query)).bind(cluster).bind(slots).fetch_all(connection).await;
+    match rows.map_err(StoreError::from) {
+        // `missing_grants` reports the privilege.
+        Err(StoreError::Denied(_)) => Ok(Vec::new()),
+        rows => read(&rows?),
+    }
+}
+
 pub(super) async fn missing_grants(connection: &mut PgConnection, tables: &Tables) -> Result<Vec<String>, StoreError> {
     let query = sqlx::query_scalar(include_str!("missing_grants.sql"))
         .bind(Json(Declared::from_scripts(tables)))
@@ -63,10 +100,11 @@ pub(super) async fn missing_grants(connection: &mut PgConnection, tables: &Table
     Ok(query.fetch_all(connection).await?)
 }
 
-/// Takes the migration lock only if there is drift. A failed repair is reported and does not stop the others.
+/// Takes the migration lock only if there is drift to repair. A failed repair is reported and does not stop the others.
 pub(super) async fn repair(db: &Database, connection: &mut PgConnection) -> Result<DriftReport, StoreError> {
-    if find(connection, db.tables()).await?.is_empty() {
-        return Ok(DriftReport::default());
+    let found = find(connection, db.tables()).await?;
+    if found.iter().all(|drift| drift.repair.is_none()) {
+        return Ok(DriftReport { repaired: Vec::new(), remaining: found });
     }
     let lock = MigrationLock::acquire(db).await?;
     let report = repair_locked(connection, db.tables()).await;
@@ -75,26 +113,32 @@ pub(super) async fn repair(db: &Database, connection: &mut PgConnection) -> Resu
 }
 
 async fn repair_locked(connection: &mut PgConnection, tables: &Tables) -> Result<DriftReport, StoreError> {
-    let mut found = find(connection, tables).await?;
     let deadline = Instant::now() + LOCK_RETRY_TIME;
+    let mut attempted: Vec<Drift> = Vec::new();
     let mut timed_out = false;
-    for drift in &found {
-        let give_up_after = deadline.saturating_duration_since(Instant::now());
-        // Another role could otherwise delay start-up by locking many tables of its own.
-        if timed_out && !drift.is_unsafe {
-            continue;
+    // A repair can cause further drift: an object that a superuser creates again has the wrong owner.
+    loop {
+        let remaining = find(connection, tables).await?;
+        let is_new = |drift: &&Drift| attempted.iter().all(|earlier| earlier.description != drift.description);
+        let new: Vec<Drift> = remaining.iter().filter(is_new).cloned().collect();
+        if new.is_empty() {
+            // REVOKE succeeds without effect when another role made the grant.
+            attempted.retain(|drift| remaining.iter().all(|left| left.description != drift.description));
+            return Ok(DriftReport { repaired: attempted, remaining });
         }
-        if let Err(error) = ddl::in_transaction(connection, &drift.repair, DdlLimits { give_up_after }).await {
-            timed_out |= matches!(error, StoreError::Contended(_));
-            tracing::warn!(
-                %error,
-                statement = drift.repair,
-                "cannot repair schema drift; run the statement as the object's owner"
-            );
+        for drift in &new {
+            // Another role could otherwise delay start-up by locking many tables of its own.
+            let Some(repair) = drift.repair.as_ref().filter(|_| drift.is_unsafe || !timed_out) else { continue };
+            let give_up_after = deadline.saturating_duration_since(Instant::now());
+            if let Err(error) = ddl::in_transaction(connection, repair, DdlLimits { give_up_after }).await {
+                timed_out |= matches!(error, StoreError::Contended(_));
+                tracing::warn!(
+                    %error,
+                    statement = repair,
+                    "cannot repair schema drift; run the statement as the object's owner"
+                );
+            }
         }
+        attempted.extend(new);
     }
-    // REVOKE succeeds without effect when another role made the grant.
-    let remaining = find(connection, tables).await?;
-    found.retain(|drift| !remaining.contains(drift));
-    Ok(DriftReport { repaired: found, remaining })
 }

@@ -1,13 +1,16 @@
 -- ($1 the objects of declared.rs, $2 the message table, $3 tables that hold secrets, $4 the migration table)
 -- -> description, is_unsafe, repair
-WITH functions AS (
-    SELECT d.*, p.oid, p.proname, p.proowner, p.prosecdef, p.proconfig, p.prorettype = 'trigger'::regtype AS is_trigger,
-           coalesce(p.proacl, acldefault('f', p.proowner)) AS acl
+WITH declared AS MATERIALIZED (
+    SELECT d.*, to_regprocedure(d.signature)::oid AS oid
       FROM jsonb_to_recordset($1::jsonb->'functions')
-           AS d(signature text, is_definer boolean, allows_public boolean, search_path text)
-      JOIN pg_proc p ON p.oid = to_regprocedure(d.signature)
+           AS d(signature text, is_definer boolean, allows_public boolean, search_path text, settings text[], volatility text,
+                is_strict boolean, header text, body text)
+), functions AS (
+    SELECT d.signature, d.is_definer, d.allows_public, d.search_path, p.oid, p.proname, p.proowner, p.prosecdef, p.proconfig, p.prorettype = 'trigger'::regtype AS is_trigger,
+           coalesce(p.proacl, acldefault('f', p.proowner)) AS acl
+      FROM declared d JOIN pg_proc p USING (oid)
 ), triggers AS (
-    SELECT d.*, t.oid, t.tgenabled,
+    SELECT d.*, t.oid, t.tgenabled, t.tgfoid,
            format('ALTER TABLE %s ENABLE %s TRIGGER %I', d.relation, CASE WHEN d.is_always THEN 'ALWAYS' END, d.name) AS enable
       FROM jsonb_to_recordset($1::jsonb->'triggers') AS d(name name, relation text, definition text, is_always boolean)
       LEFT JOIN pg_trigger t ON t.tgrelid = to_regclass(d.relation) AND t.tgname = d.name
@@ -19,8 +22,18 @@ WITH functions AS (
       FROM (SELECT jsonb_array_elements_text($1::jsonb->'tables') UNION ALL SELECT name FROM views) d(name)
       JOIN pg_class c ON c.oid = to_regclass(d.name)
 )
-SELECT format('PUBLIC can execute function %s, which runs with its owner''s privileges', f.signature) AS description,
-       true AS is_unsafe, format('REVOKE EXECUTE ON FUNCTION %s FROM PUBLIC', f.signature) AS repair
+-- The body may call another function that is still missing.
+SELECT format('function %s %s', d.signature, CASE WHEN p.oid IS NULL THEN 'is missing' ELSE 'has a different definition' END) AS description,
+       true AS is_unsafe,
+       format('SET LOCAL check_function_bodies = off; %s AS $$%s$$', d.header, d.body) || CASE WHEN p.oid IS NOT NULL THEN ''
+           WHEN d.allows_public THEN format('; GRANT EXECUTE ON FUNCTION %s TO PUBLIC', d.signature)
+           ELSE format('; REVOKE EXECUTE ON FUNCTION %s FROM PUBLIC', d.signature) END AS repair
+  FROM declared d LEFT JOIN pg_proc p USING (oid)
+ WHERE p.oid IS NULL OR p.prosrc <> d.body OR p.provolatile::text <> d.volatility OR p.proisstrict <> d.is_strict
+    OR NOT d.settings <@ ARRAY(SELECT lower(split_part(setting, '=', 1)) FROM unnest(p.proconfig) setting)
+UNION
+SELECT format('PUBLIC can execute function %s, which runs with its owner''s privileges', f.signature),
+       true, format('REVOKE EXECUTE ON FUNCTION %s FROM PUBLIC', f.signature)
   FROM functions f, aclexplode(f.acl) a WHERE NOT f.allows_public AND a.grantee = 0
 UNION
 -- Firing a trigger needs no privilege. EXECUTE only lets a role attach the function to a table.
@@ -53,6 +66,10 @@ SELECT format('view %s is missing', v.name), true, string_agg(v.definition, '; '
 UNION
 SELECT format('trigger %s on %s is missing', t.name, t.relation), true, t.definition || '; ' || t.enable
   FROM triggers t WHERE t.oid IS NULL
+UNION
+SELECT format('trigger %s on %s calls another function', t.name, t.relation), true,
+       format('DROP TRIGGER %I ON %s; %s; %s', t.name, t.relation, t.definition, t.enable)
+  FROM triggers t WHERE t.tgfoid <> to_regprocedure(substring(t.definition FROM 'EXECUTE FUNCTION ([^(]+)') || '()')
 UNION
 SELECT format('trigger %s on %s is disabled%s', t.name, t.relation,
               CASE t.tgenabled WHEN 'O' THEN ' in replica sessions' WHEN 'R' THEN ' in ordinary sessions' END), true, t.enable
@@ -91,4 +108,5 @@ SELECT format('%s %s belongs to %s instead of %s', o.kind, o.name, o.owner::regr
   FROM (SELECT kind, name, relowner FROM relations UNION ALL SELECT 'function', signature, proowner FROM functions) o(kind, name, owner)
   JOIN relations migrations ON migrations.name = $4
  WHERE NOT pg_has_role(migrations.relowner, o.owner, 'USAGE')
+-- This order repairs functions before the triggers and views that call them.
 ORDER BY is_unsafe DESC, description

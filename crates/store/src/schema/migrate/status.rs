@@ -222,7 +222,7 @@ impl Facts {
 
     fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
-        if !self.indexes_are_valid {
+        if !self.indexes_are_valid || (!self.has_indexes && self.is_this_version()) {
             notes.push(
                 "an index on the message table is incomplete; some queries are slower until a gateway or \
                  pgqueue-gateway migrate finishes building it"
