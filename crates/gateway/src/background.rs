@@ -43,7 +43,7 @@ const OWN: [Periodic<Shared>; 13] = [
         period: between_renewals,
         turn: always,
         wake: |shared| Box::pin(shared.store.cluster.nodes_changed()),
-        run: |shared| Box::pin(async move { shared.membership.renew().await.map(|()| Next::InTime) }),
+        run: |shared| Box::pin(renew_lease(shared)),
     },
     Periodic {
         name: "terminate the sessions of unresponsive gateways",
@@ -178,6 +178,12 @@ fn between_renewals(shared: &Shared) -> Duration {
     if shared.membership.is_in_conflict() || shared.membership.is_rejoining() { lease / 24 } else { lease / 4 }
 }
 
+/// Repeats sooner while slots are moving, because the notifications of other gateways may not arrive.
+async fn renew_lease(shared: Arc<Shared>) -> Result<Next, StoreError> {
+    shared.membership.renew().await?;
+    Ok(if shared.membership.are_slots_settled() { Next::InTime } else { Next::Soon })
+}
+
 fn tenure_changed(shared: &Shared) -> BoxFuture<'_, ()> {
     let mut tenure = shared.membership.subscribe();
     // The membership is the gateway's own, so the channel is never closed.
@@ -213,7 +219,7 @@ pub(crate) async fn first_slots(shared: &Shared) {
     }
 }
 
-/// Before the first request too: clients that hear of different brokers from different gateways
+/// Before the first Metadata response: clients that hear of different brokers from different gateways
 /// drop connections, and with them what they have asked.
 pub(crate) async fn known_to_others(shared: &Shared) {
     if let Err(error) = shared.membership.known_to_others().await {

@@ -140,9 +140,8 @@ impl Gateway {
             Box::pin(background::first_slots(&shared)).await;
         }
         background::start(&shared, prepared);
-        if prepared {
-            background::known_to_others(&shared).await;
-        }
+        // The other gateways already hand groups and partitions over, so only requests for the broker list may wait.
+        shared.membership.begin_join();
         let writers = shared.store.log.spawn_writers();
         let sessions = ApiSessions::new(&shared);
         for ((socket, address), listener) in sockets.into_iter().zip(&kafka_addrs).zip(&shared.endpoints.listeners) {
@@ -153,6 +152,7 @@ impl Gateway {
             }
             shared.shutdown.spawn(listener::run(socket, listener.clone(), shared.clone(), sessions.clone()));
         }
+        background::known_to_others(&shared).await;
         let registry = registry_socket.map(|(socket, address)| {
             let protocol = registry_security.protocol;
             info!(%address, protocol = protocol.name(), settings_of = registry_security.listener, "schema registry is listening");
@@ -244,7 +244,10 @@ impl Handle {
         self.shared.shutdown.leave();
         let moving = async {
             self.shared.coordinator.hand_over().await?;
-            self.shared.shutdown.quiet_for(MOVING).await;
+            tokio::select! {
+                () = self.shared.shutdown.quiet_for(MOVING) => {}
+                () = self.shared.membership.follow_successors() => {}
+            }
             Ok::<(), StoreError>(())
         };
         if let Ok(Err(error)) = timeout(grace, moving).await {

@@ -72,7 +72,10 @@ async fn a_transfer_is_seen_whole_or_not_at_all() {
 
     disturb(&mut gateways, &postgres, &link).await;
     sleep(Duration::from_secs(2)).await;
-    timeout(PATIENCE, wait_for_transfers(&postgres.url(), 30)).await.expect("transfers resume after the faults");
+    for clerk in 0..CLERKS - 1 {
+        let resumed = timeout(PATIENCE, wait_for_transfers(&postgres.url(), clerk, 10)).await;
+        resumed.unwrap_or_else(|_| panic!("clerk {clerk} does not resume after the faults"));
+    }
     is_closing.store(true, Ordering::Relaxed);
     let mut told = Vec::new();
     for clerk in clerks {
@@ -110,11 +113,13 @@ async fn a_transfer_is_seen_whole_or_not_at_all() {
     println!("{total} committed, {late} too late, {audits} audits");
 }
 
-/// Returns when this many further transfers, of two records each, have been committed.
-async fn wait_for_transfers(url: &str, transfers: i64) {
-    const COUNT: &str = "SELECT count(*) / 2 FROM queue.metadata_queue_message WHERE priority >= 0";
+/// Returns when the clerk has committed this many further transfers, of two records each.
+async fn wait_for_transfers(url: &str, clerk: usize, transfers: i64) {
+    const COUNT: &str = "SELECT count(*) / 2 FROM queue.metadata_queue_message \
+        WHERE CASE WHEN priority >= 0 THEN split_part(convert_from(payload, 'UTF8'), ' ', 1) = $1 END";
     let mut connection = PgConnection::connect(url).await.unwrap();
-    let mut committed = async || sqlx::query_scalar::<_, i64>(COUNT).fetch_one(&mut connection).await.unwrap();
+    let mut committed =
+        async || sqlx::query_scalar::<_, i64>(COUNT).bind(clerk.to_string()).fetch_one(&mut connection).await.unwrap();
     let target = committed().await + transfers;
     while committed().await < target {
         sleep(Duration::from_millis(100)).await;
@@ -245,8 +250,6 @@ impl Desk {
         let mut config = ClientConfig::new();
         config.set("bootstrap.servers", &self.bootstrap).set("transactional.id", self.name());
         config.set("transaction.timeout.ms", if self.is_late() { LATE_TIMEOUT_MS } else { "30000" });
-        // Else it is longer away than the gateways.
-        config.set("reconnect.backoff.max.ms", "500").set("topic.metadata.refresh.interval.ms", "1000");
         let producer: Clerk = config.create().unwrap();
         producer.init_transactions(PATIENCE).is_ok().then_some(producer)
     }

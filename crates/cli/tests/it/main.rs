@@ -20,6 +20,7 @@ mod disk_full;
 mod drift;
 mod failover_clients;
 mod half_open;
+mod handover;
 mod history;
 mod link;
 mod load;

@@ -25,6 +25,8 @@ async fn no_client_notices_a_rolling_restart() {
         run.progress().await;
         gateway.restart();
     }
+    coordinators(database.url(), 2).await;
+    run.progress().await;
     assert_eq!(run.outages(), 0, "clients were told that all brokers are down");
     run.finish().await;
 }

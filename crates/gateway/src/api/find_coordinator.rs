@@ -1,7 +1,8 @@
 //! FindCoordinator: which broker coordinates a group, a transactional id or a share group.
 //!
-//! A group's coordinator is the gateway that has the group's slot (storage.md D8), as this one saw it last; while
-//! nobody has it, COORDINATOR_NOT_AVAILABLE, or this node while it rejoins after its lease has expired. For a
+//! A group's coordinator is the gateway that has the group's slot (storage.md D8), as this one saw it last. While the
+//! slot has no known owner, the response names a running gateway, which rejects the group's requests with a retriable
+//! error: librdkafka's `send_offsets_to_transaction` hangs after three COORDINATOR_NOT_AVAILABLE responses. For a
 //! transactional id it is this node: the state of transactions is in Postgres, and every gateway serves it. For share
 //! groups, which are not served yet, it is this node, too. Needs no database. Key type 2 (share groups) exists from v6
 //! on, where a key is `group:topic-id:partition`; other types are INVALID_REQUEST (Kafka: `KafkaApis.getCoordinator`).
@@ -92,12 +93,22 @@ fn coordinator(ctx: &RequestContext, key_type: i8, key: &str) -> Result<Broker, 
         _ => ctx.client().authorize(Operation::ClusterAction, Resource::Cluster)?,
     }
     match key_type {
-        GROUP => {
-            let node = ctx.shared.membership.owner_of(key)?;
-            Broker::new(ctx, &node).ok_or(ErrorCode::CoordinatorNotAvailable)
-        }
-        _ => Ok(broker::own(ctx)),
+        GROUP => match ctx.shared.membership.owner_of(key) {
+            Ok(node) => Broker::new(ctx, &node).ok_or(ErrorCode::CoordinatorNotAvailable),
+            Err(_) => Ok(running_gateway(ctx)),
+        },
+        _ => Ok(running_gateway(ctx)),
     }
+}
+
+/// This gateway, or another one if this gateway is shutting down.
+fn running_gateway(ctx: &RequestContext) -> Broker {
+    let own = broker::own(ctx);
+    if !ctx.shared.shutdown.is_leaving() {
+        return own;
+    }
+    let brokers = broker::all(ctx, broker::leadership(ctx).as_deref());
+    brokers.into_iter().find(|other| other.id != own.id).unwrap_or(own)
 }
 
 fn check_key(key_type: i8, key: &str) -> Result<(), ErrorCode> {

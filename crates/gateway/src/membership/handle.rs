@@ -5,7 +5,10 @@ use tokio::sync::watch;
 use uuid::Uuid;
 use wire::ErrorCode;
 
-use super::tenure::{OwnedSlots, Tenure};
+use super::{
+    stalled_lookups::WokenProducers,
+    tenure::{OwnedSlots, Tenure},
+};
 use crate::{authentication::Listener, config::ServerConfig};
 
 /// This gateway among all gateways of the tables.
@@ -21,6 +24,9 @@ pub(crate) struct Membership {
     pub(super) cut_off: watch::Sender<bool>,
     /// Kafka connections are closed, so that clients move to another gateway.
     pub(super) rejects_clients: watch::Sender<bool>,
+    /// The other gateways may not list this one as a broker yet.
+    pub(super) is_joining: watch::Sender<bool>,
+    pub(super) woken_producers: WokenProducers,
 }
 
 impl fmt::Debug for Membership {
@@ -48,6 +54,8 @@ impl Membership {
             tenure: watch::Sender::new(Tenure::default()),
             cut_off: watch::Sender::new(false),
             rejects_clients: watch::Sender::new(false),
+            is_joining: watch::Sender::new(false),
+            woken_producers: WokenProducers::default(),
         })
     }
 
@@ -78,6 +86,11 @@ impl Membership {
     /// The gateway that coordinates a group.
     pub(crate) fn owner_of(&self, group_id: &str) -> Result<Node, ErrorCode> {
         self.tenure.borrow().owner_of(group_id, &self.node)
+    }
+
+    /// Whether no slot was changing owners at the last renewal.
+    pub(crate) fn are_slots_settled(&self) -> bool {
+        self.tenure.borrow().slots.as_ref().is_some_and(|slots| slots.are_settled())
     }
 
     /// From the expiry of the lease until one lease after its renewal.

@@ -1,6 +1,6 @@
 //! The sign of life that keeps the slots.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use store::{Heartbeat, Node, StoreError};
 use tokio::time::Instant;
@@ -33,15 +33,23 @@ impl Membership {
         if Instant::now() >= lease_end || !was_cut_off && self.fence_if_due() {
             return Err(StoreError::Unavailable("the coordinator lease expired before it could be renewed".to_owned()));
         }
-        let owned = slots.of(self.node.instance).map(|lease| (lease.slot, lease)).collect();
+        let owned: BTreeMap<_, _> = slots.of(self.node.instance).map(|lease| (lease.slot, lease)).collect();
+        let has_claimed = owned.keys().any(|slot| !self.tenure.borrow().owned.contains_key(slot));
         let lease_end = (!is_alone).then_some(lease_end);
         self.tenure.send_modify(|tenure| {
             let rejoin_end = if was_cut_off { Some(Instant::now() + self.lease) } else { tenure.rejoin_end };
-            *tenure = Tenure { slots: Some(Arc::new(slots)), owned, nodes, in_conflict, lease_end, rejoin_end };
+            let is_missing = |known: &Node| nodes.iter().all(|node| node.instance != known.instance);
+            let has_departure = if tenure.is_loading() { !is_alone } else { tenure.nodes.iter().any(is_missing) };
+            let last_departure = if has_departure { Some(Instant::now()) } else { tenure.last_departure };
+            let slots = Some(Arc::new(slots));
+            *tenure = Tenure { slots, owned, nodes, in_conflict, lease_end, rejoin_end, last_departure };
             if self.cut_off.send_if_modified(std::mem::take) {
                 info!("coordinator lease renewed");
             }
         });
+        if has_claimed && !is_alone {
+            self.cluster.announce_slots().await;
+        }
         Ok(())
     }
 

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use store::{Node, SlotLease, Slots};
+use store::{Node, Slot, SlotLease, Slots};
 use tokio::time::Instant;
 use wire::ErrorCode;
 
@@ -21,6 +21,8 @@ pub(crate) struct Tenure {
     pub(super) lease_end: Option<Instant>,
     /// One lease after the renewal that followed an expiry. Until then, other gateways may still be claiming slots.
     pub(super) rejoin_end: Option<Instant>,
+    /// When another gateway last left the cluster. A gateway that joins others assumes that one has just left.
+    pub(super) last_departure: Option<Instant>,
 }
 
 /// The slots of this gateway at one moment.
@@ -63,24 +65,25 @@ impl Tenure {
         Err(match slots.slots.iter().find(|slot| slot.slot == number).and_then(|slot| slot.node_id) {
             // The lease of this gateway's former process, which is about to end.
             Some(node_id) if node_id == node.node_id => ErrorCode::CoordinatorLoadInProgress,
-            Some(_) => ErrorCode::NotCoordinator,
-            None => ErrorCode::CoordinatorNotAvailable,
+            _ => ErrorCode::NotCoordinator,
         })
     }
 
-    /// The gateway that has the slot of a group. A rejoining gateway that knows of none returns itself, and then rejects the
-    /// group's requests with a retriable error. librdkafka retries those indefinitely, but its
-    /// `send_offsets_to_transaction` hangs after three failed coordinator lookups (`rdkafka_coord.c`).
-    pub(super) fn owner_of(&self, group_id: &str, node: &Node) -> Result<Node, ErrorCode> {
-        let Some(slots) = &self.slots else { return Err(ErrorCode::CoordinatorNotAvailable) };
+    /// The slot of a group, whichever gateway owns it.
+    pub(super) fn slot(&self, group_id: &str) -> Option<Slot> {
+        let slots = self.slots.as_ref()?;
         let number = slots.of_group(group_id);
-        let slot = slots.slots.iter().find(|slot| slot.slot == number).ok_or(ErrorCode::CoordinatorNotAvailable)?;
+        slots.slots.iter().find(|slot| slot.slot == number).copied()
+    }
+
+    /// The gateway that has the slot of a group.
+    pub(super) fn owner_of(&self, group_id: &str, node: &Node) -> Result<Node, ErrorCode> {
+        let slot = self.slot(group_id).ok_or(ErrorCode::CoordinatorNotAvailable)?;
         if slot.owner == Some(node.instance) && !self.is_lease_over() {
             return Ok(node.clone());
         }
         let owner = self.nodes.iter().find(|other| Some(other.instance) == slot.owner);
-        let owner = owner.filter(|owner| owner.node_id != node.node_id);
-        owner.or(self.is_rejoining().then_some(node)).cloned().ok_or(ErrorCode::CoordinatorNotAvailable)
+        owner.filter(|owner| owner.node_id != node.node_id).cloned().ok_or(ErrorCode::CoordinatorNotAvailable)
     }
 
     /// These slots are free again.
@@ -122,7 +125,6 @@ impl OwnedSlots {
 mod tests {
     use std::time::Duration;
 
-    use store::Slot;
     use uuid::Uuid;
 
     use super::*;
@@ -145,7 +147,7 @@ mod tests {
         let owned = slots.of(me.instance).map(|lease| (lease.slot, lease)).collect();
         let nodes = owner.into_iter().cloned().collect();
         let lease_end = lease.map(|lease| Instant::now() + lease);
-        Tenure { slots: Some(Arc::new(slots)), owned, nodes, in_conflict: false, lease_end, rejoin_end: None }
+        Tenure { slots: Some(Arc::new(slots)), owned, nodes, lease_end, ..Tenure::default() }
     }
 
     #[test]
@@ -153,30 +155,16 @@ mod tests {
         let (me, other, before) = (node(1, 1), node(2, 2), node(1, 3));
         let lease = SlotLease { slot: 0, fencing: 7 };
         let minute = Some(Duration::from_secs(60));
-        let rejoining = |left| Tenure { rejoin_end: Some(Instant::now() + left), ..tenure(None, &me, minute) };
+        let unknown = Err(ErrorCode::CoordinatorNotAvailable);
         let table = [
-            (Tenure::default(), Err(ErrorCode::CoordinatorNotAvailable), Err(ErrorCode::CoordinatorNotAvailable)),
+            (Tenure::default(), Err(ErrorCode::CoordinatorNotAvailable), unknown),
             (tenure(Some(&me), &me, minute), Ok(lease), Ok(1)),
             (tenure(Some(&me), &me, None), Ok(lease), Ok(1)),
-            (tenure(Some(&me), &me, Some(Duration::ZERO)), Err(ErrorCode::NotCoordinator), Ok(1)),
+            (tenure(Some(&me), &me, Some(Duration::ZERO)), Err(ErrorCode::NotCoordinator), unknown),
             (tenure(Some(&other), &me, Some(Duration::ZERO)), Err(ErrorCode::NotCoordinator), Ok(2)),
-            (rejoining(Duration::from_secs(60)), Err(ErrorCode::CoordinatorNotAvailable), Ok(1)),
-            (
-                rejoining(Duration::ZERO),
-                Err(ErrorCode::CoordinatorNotAvailable),
-                Err(ErrorCode::CoordinatorNotAvailable),
-            ),
             (tenure(Some(&other), &me, minute), Err(ErrorCode::NotCoordinator), Ok(2)),
-            (
-                tenure(Some(&before), &me, minute),
-                Err(ErrorCode::CoordinatorLoadInProgress),
-                Err(ErrorCode::CoordinatorNotAvailable),
-            ),
-            (
-                tenure(None, &me, minute),
-                Err(ErrorCode::CoordinatorNotAvailable),
-                Err(ErrorCode::CoordinatorNotAvailable),
-            ),
+            (tenure(Some(&before), &me, minute), Err(ErrorCode::CoordinatorLoadInProgress), unknown),
+            (tenure(None, &me, minute), Err(ErrorCode::NotCoordinator), unknown),
         ];
         for (tenure, slot, owner) in table {
             assert_eq!(tenure.slot_of("g", &me), slot, "{tenure:?}");

@@ -14,6 +14,7 @@
 
 mod activity;
 mod answers;
+mod lookup;
 mod mute;
 mod pace;
 mod requests;
@@ -35,6 +36,7 @@ use tracing::{debug, field, warn};
 use self::{
     activity::Activity,
     answers::Answers,
+    lookup::LookupWatch,
     mute::Mute,
     requests::{End, Requests},
     state::{Connection, Pending},
@@ -55,7 +57,8 @@ pub(crate) async fn serve(
     let session = Arc::new(session);
     let _open = shared.metrics.connections.open(session.clone());
     let (stop, activity, mute) = (CancellationToken::new(), Activity::new(), Mute::default());
-    let connection = Connection { session, stop, activity, mute, shared: shared.clone(), sessions };
+    let connection =
+        Connection { session, stop, activity, mute, lookup: LookupWatch::default(), shared: shared.clone(), sessions };
     let (queue, pending) = mpsc::channel(shared.config.limits.max_pipelined_requests as usize);
     let halves = async {
         tokio::join!(
@@ -93,6 +96,7 @@ async fn read(connection: &Connection, input: impl AsyncRead + Unpin, queue: mps
         () = no_login(&connection.session) => End::Refused(format!("authentication timed out after {LOGIN_TIME:?}")),
         () = shared.shutdown.draining() => End::Draining,
         () = shared.membership.rejecting_clients() => End::CutOff,
+        () = connection.lookup.stalled(&shared.membership) => End::StalledLookup,
         () = connection.stop.cancelled() => End::Gone,
     };
     report(connection, end);
@@ -120,6 +124,9 @@ fn report(Connection { session, shared, .. }: &Connection, end: End) {
         }
         End::Refused(reason) => debug!(peer = %session.peer, software, reason, "closing connection"),
         End::Idle => debug!(peer = %session.peer, software, "closing idle connection"),
+        End::StalledLookup => {
+            debug!(peer = %session.peer, software, "closing connection so that the client looks up its group coordinator again");
+        }
         End::Gone | End::Draining | End::CutOff => {}
     }
 }

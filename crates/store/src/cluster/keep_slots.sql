@@ -1,4 +1,4 @@
--- Renews and takes coordinator slots; $1 instance, $2 lease in seconds.
+-- Renews and takes coordinator slots; $1 instance, $2 lease in seconds, $3 whether to take free slots.
 --
 -- fencing also rises for a gateway that takes up again what it has lost in between: that is another
 -- tenure. A save that is under way holds its slot's row FOR KEY SHARE: nobody takes it just then
@@ -12,7 +12,7 @@ WITH share AS MATERIALIZED (
     SELECT count(*) AS count FROM {kafka_coordinator_slot} WHERE lock_owner = $1
 ), free AS MATERIALIZED (
     SELECT slot FROM {kafka_coordinator_slot}
-    WHERE lock_owner IS DISTINCT FROM $1 AND locked_until < now()
+    WHERE $3 AND lock_owner IS DISTINCT FROM $1 AND locked_until < now()
     ORDER BY slot LIMIT (SELECT greatest(0, fair - count) FROM share, mine)
     FOR UPDATE SKIP LOCKED
 ), kept AS (

@@ -136,6 +136,8 @@ impl Cluster {
         let mut connection = self.db.acquire_for_coordination().await?;
         let statements = &self.state.statements;
         let since: f64 = statements.clock().fetch_one(&mut *connection).await?.try_get("now")?;
+        // Otherwise they would send the awaited heartbeat only at their next regular renewal.
+        self.tell_others(&mut connection).await;
         let mut has_waited = false;
         loop {
             let unaware = statements.unaware_nodes().bind(instance).bind(lease.as_secs_f64()).bind(since);
@@ -168,6 +170,14 @@ impl Cluster {
         drop(connection);
         self.publish(&self.snapshot(Duration::ZERO).await?)?;
         Ok(removed.is_some())
+    }
+
+    /// Makes the other gateways renew their leases now, so that they see released or newly claimed slots.
+    pub async fn announce_slots(&self) {
+        // Without a connection, they see the change at their next renewal.
+        if let Ok(mut connection) = self.db.acquire_for_lease().await {
+            self.tell_others(&mut connection).await;
+        }
     }
 
     /// That gateways came or went; who does not hear it sees it at its next heartbeat. Not in the transaction of the

@@ -59,6 +59,13 @@ impl Slots {
         its.map(|slot| SlotLease { slot: slot.slot, fencing: slot.fencing })
     }
 
+    /// Whether no slot is about to move: each has an owner, and no owner has more than the fair share.
+    #[must_use]
+    pub fn are_settled(&self) -> bool {
+        let is_settled = |slot: &Slot| slot.owner.is_some_and(|owner| self.of(owner).count() <= self.fair_share);
+        self.slots.iter().all(is_settled)
+    }
+
     /// The slot of a group: the first 4 bytes, big-endian, of SHA-256(group id), modulo their number.
     #[must_use]
     pub fn of_group(&self, group: &str) -> i32 {
@@ -97,7 +104,25 @@ impl Cluster {
         instance: Uuid,
         lease: Duration,
     ) -> Result<Slots, StoreError> {
-        let statement = self.state.statements.keep_slots().bind(instance).bind(lease.as_secs_f64());
+        self.query_slots(connection, instance, lease, true).await
+    }
+
+    /// The owners of all slots, for a gateway that has left the cluster and must not take any.
+    ///
+    /// # Errors
+    /// As every statement.
+    pub async fn slots(&self, lease: Duration) -> Result<Slots, StoreError> {
+        self.query_slots(&mut *self.db.acquire_for_lease().await?, Uuid::nil(), lease, false).await
+    }
+
+    async fn query_slots(
+        &self,
+        connection: &mut PgConnection,
+        instance: Uuid,
+        lease: Duration,
+        takes_free: bool,
+    ) -> Result<Slots, StoreError> {
+        let statement = self.state.statements.keep_slots().bind(instance).bind(lease.as_secs_f64()).bind(takes_free);
         let rows = statement.fetch_all(connection).await?;
         let fair_share: i64 = rows.first().map_or(Ok(0), |row| row.try_get("fair_share"))?;
         let slots = rows.iter().map(Slot::read).collect::<Result<_, StoreError>>()?;

@@ -72,7 +72,7 @@ statements! {
     /// ($1 channel, $2 payload).
     notify: "SELECT pg_notify($1, $2)";
 
-    /// ($1 instance, $2 lease in seconds) → slot, fencing, owner, node_id, fair_share of all slots.
+    /// ($1 instance, $2 lease in seconds, $3 whether to take free slots) → slot, fencing, owner, node_id, fair_share of all slots.
     keep_slots: include_str!("keep_slots.sql");
 
     /// ($1 instance, $2 slots or null for all).

@@ -50,6 +50,8 @@ pub(super) enum End {
     Draining,
     /// Other gateways may do what this one can not.
     CutOff,
+    /// The client may be waiting for a group coordinator that has left the cluster.
+    StalledLookup,
 }
 
 pub(super) struct Requests<'c, R> {
@@ -111,6 +113,10 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
         }
         if api.kind != Kind::Session && !shared.authorizer.is_ready() {
             return Err(End::Refused("the gateway has not loaded the ACLs from PostgreSQL yet".to_owned()));
+        }
+        if api.key == ApiKey::Metadata as i16 || api.key == ApiKey::DescribeCluster as i16 {
+            // A client that gets different broker lists from different gateways drops connections with their requests.
+            shared.membership.joined().await;
         }
         let is_produce = api.key == ApiKey::Produce as i16;
         let mut arriving = match is_known {
@@ -211,6 +217,7 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
             return Ok(pending(0, Box::pin(ready(reply)), usage, answer, Span::none()));
         }
         let request = wire::decode_request(api.key, version, body).map_err(|error| refuse(&error))?;
+        self.connection.lookup.observe(&request, session, &shared.membership);
         let span = span::begin(api, version, header.client_id.as_deref(), session, &request);
         let ctx = RequestContext {
             shared: shared.clone(),

@@ -7,7 +7,7 @@ use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 use tracing::Span;
 
-use super::{activity::Activity, mute::Mute};
+use super::{activity::Activity, lookup::LookupWatch, mute::Mute};
 use crate::{
     api::{Api, ApiSessions, Reply},
     authentication::Session,
@@ -24,6 +24,7 @@ pub(super) struct Connection {
     pub(super) stop: CancellationToken,
     pub(super) activity: Activity,
     pub(super) mute: Mute,
+    pub(super) lookup: LookupWatch,
 }
 
 impl Connection {

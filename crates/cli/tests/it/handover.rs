@@ -1,0 +1,229 @@
+//! Consume-transform-produce loops with librdkafka's default timeouts, while three gateways leave, crash and return
+//! (storage.md section 4).
+
+use std::{
+    net::SocketAddr,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicUsize, Ordering},
+    },
+    thread::{self, JoinHandle},
+    time::Duration,
+};
+
+use kafka_protocol::{
+    messages::{AddOffsetsToTxnRequest, ApiVersionsRequest, FindCoordinatorRequest, MetadataRequest},
+    protocol::StrBytes,
+};
+use rdkafka::{
+    ClientConfig, Message, Offset, TopicPartitionList,
+    consumer::{BaseConsumer, Consumer},
+    error::{KafkaError, KafkaResult},
+    producer::{BaseRecord, DefaultProducerContext, Producer, ThreadedProducer},
+    util::Timeout,
+};
+use testkit::{Client, TestDatabase};
+use tokio::{task::block_in_place, time::sleep};
+
+use crate::{
+    chaos_groups::{PATIENCE, wait},
+    cut_off::{coordinators, groups_of_node_1},
+    load::rounds,
+    process::GatewayProcess,
+};
+
+/// Enough for every gateway to coordinate some of their groups.
+const LOOPS: usize = 6;
+/// More than a loop copies during the test.
+const INPUT_RECORDS: usize = 20_000;
+
+type Writer = ThreadedProducer<DefaultProducerContext>;
+
+fn start(database: &TestDatabase, node_id: u32) -> GatewayProcess {
+    let (node_id, output) = (node_id.to_string(), format!("output:{LOOPS}"));
+    let options = ["--node-id", &node_id, "--group-initial-rebalance-delay-ms", "0"];
+    GatewayProcess::start(database.url(), &[&options[..], &["--topic", "input:1", "--topic", &output]].concat())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn transactional_loops_continue_through_restarts_and_crashes() {
+    let _place = crate::AT_WORK.acquire().await;
+    let database = TestDatabase::new().await;
+    let mut gateways = [1, 2, 3].map(|node_id| start(&database, node_id));
+    coordinators(database.url(), 3).await;
+    let bootstrap = gateways.each_ref().map(GatewayProcess::bootstrap).join(",");
+    block_in_place(|| fill_input(&bootstrap));
+    let loops: Vec<_> = (0..LOOPS).map(|number| CopyLoop::start(&bootstrap, number)).collect();
+    progress(&loops, "the start").await;
+
+    // A rolling restart, a crash, and a crash with an immediate restart.
+    for round in 0..rounds(5) as usize {
+        let gateway = &mut gateways[round % 3];
+        match round % 5 {
+            0..3 => assert!(block_in_place(|| gateway.terminate()).success()),
+            _ => gateway.kill(),
+        }
+        if round % 5 != 4 {
+            progress(&loops, &format!("the stop in round {round}")).await;
+            coordinators(database.url(), 2).await;
+        }
+        gateway.restart();
+        progress(&loops, &format!("the restart in round {round}")).await;
+        coordinators(database.url(), 3).await;
+        progress(&loops, &format!("the return in round {round}")).await;
+    }
+
+    loops.iter().for_each(|copy| copy.stops.store(true, Ordering::Relaxed));
+    wait("the loops to stop", async || loops.iter().all(|copy| copy.thread.is_finished())).await;
+    let mut sql = database.connection().await;
+    for (number, copy) in loops.into_iter().enumerate() {
+        copy.thread.join().unwrap();
+        let query = "SELECT convert_from(payload, 'UTF8')::bigint FROM queue.metadata_queue_message m \
+            JOIN queue.metadata_queue_topic t ON t.id = m.topic_id \
+            WHERE t.topic_name = 'output' AND partition_id = $1 AND priority >= 0 ORDER BY enqueue_seq";
+        let copied: Vec<i64> = sqlx::query_scalar(query).bind(number as i32).fetch_all(&mut sql).await.unwrap();
+        assert_eq!(copied, Vec::from_iter(0..copy.commits.load(Ordering::Relaxed) as i64), "loop {number}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_lookup_names_a_coordinator_during_planned_handovers() {
+    let _place = crate::AT_WORK.acquire().await;
+    let database = TestDatabase::new().await;
+    let first = start(&database, 1);
+    coordinators(database.url(), 1).await;
+    let stops = Arc::new(AtomicBool::new(false));
+    let of_first = tokio::spawn(look_up_groups(first.address(), stops.clone()));
+    let mut others = [2, 3].map(|node_id| start(&database, node_id));
+    coordinators(database.url(), 3).await;
+    for gateway in &mut others {
+        let of_leaving = tokio::spawn(look_up_groups(gateway.address(), stops.clone()));
+        brokers(gateway, 3).await;
+        assert!(block_in_place(|| gateway.terminate()).success());
+        assert!(of_leaving.await.unwrap() > 0);
+        gateway.restart();
+        coordinators(database.url(), 3).await;
+    }
+    stops.store(true, Ordering::Relaxed);
+    assert!(of_first.await.unwrap() > 0);
+}
+
+/// Looks up groups of most slots until the gateway closes the connection. Returns the number of responses.
+async fn look_up_groups(gateway: SocketAddr, stops: Arc<AtomicBool>) -> usize {
+    let keys = (0..200).map(|number| StrBytes::from_string(format!("group-{number}"))).collect();
+    let request = FindCoordinatorRequest::default().with_coordinator_keys(keys);
+    let (mut client, mut responses) = (Client::connect(gateway).await, 0);
+    while !stops.load(Ordering::Relaxed)
+        && let Some(response) = client.try_call(6, request.clone()).await
+    {
+        assert_eq!(response.coordinators.iter().find(|found| found.error_code != 0), None);
+        responses += 1;
+        sleep(Duration::from_millis(10)).await;
+    }
+    responses
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_librdkafka_clients_that_may_wait_for_a_crashed_coordinator_are_disconnected() {
+    let _place = crate::AT_WORK.acquire().await;
+    let database = TestDatabase::new().await;
+    let mut gateways = [1, 2].map(|node_id| start(&database, node_id));
+    let (mut one, mut two) = (connect(&gateways[0], "test").await, connect(&gateways[1], "test").await);
+    let [group] = groups_of_node_1(&mut one, &mut two).await;
+    gateways[0].kill();
+    let mut clients = Vec::new();
+    for software in ["librdkafka", "apache-kafka-java"] {
+        let (mut finding, mut adding) = (connect(&gateways[1], software).await, connect(&gateways[1], software).await);
+        let find = FindCoordinatorRequest::default().with_key(StrBytes::from_string(group.clone()));
+        assert_eq!(finding.call(2, find).await.node_id.0, 1);
+        adding.call(0, AddOffsetsToTxnRequest::default()).await;
+        clients.extend([finding, adding]);
+    }
+    let (stalled, others) = clients.split_at_mut(2);
+    for client in stalled {
+        client.wait_closed().await;
+    }
+    for client in others {
+        client.call(0, ApiVersionsRequest::default()).await;
+    }
+}
+
+async fn connect(gateway: &GatewayProcess, software: &'static str) -> Client {
+    let mut client = Client::connect(gateway.address()).await;
+    let request = ApiVersionsRequest::default().with_client_software_name(software.into());
+    assert_eq!(client.call(3, request.with_client_software_version("1.0".into())).await.error_code, 0);
+    client
+}
+
+async fn brokers(gateway: &GatewayProcess, count: usize) {
+    let mut client = Client::connect(gateway.address()).await;
+    let request = MetadataRequest::default().with_topics(Some(Vec::new()));
+    wait("the brokers", async || client.call(12, request.clone()).await.brokers.len() == count).await;
+}
+
+fn fill_input(bootstrap: &str) {
+    let producer: Writer = ClientConfig::new().set("bootstrap.servers", bootstrap).create().unwrap();
+    for _ in 0..INPUT_RECORDS {
+        producer.send(BaseRecord::<(), _>::to("input").payload("")).unwrap();
+    }
+    producer.flush(PATIENCE).unwrap();
+}
+
+/// Waits until every loop has committed a transaction that began after this call.
+async fn progress(loops: &[CopyLoop], event: &str) {
+    let targets: Vec<_> = loops.iter().map(|copy| copy.commits.load(Ordering::Relaxed) + 2).collect();
+    let started = std::time::Instant::now();
+    for (number, (copy, target)) in loops.iter().zip(targets).enumerate() {
+        wait(&format!("a commit of loop {number} after {event}"), async || {
+            assert!(!copy.thread.is_finished(), "loop {number} failed after {event}");
+            copy.commits.load(Ordering::Relaxed) >= target
+        })
+        .await;
+    }
+    println!("all loops committed {:?} after {event}", started.elapsed());
+}
+
+/// Writes the offset of each input record to its own output partition, one record per transaction. It never replaces
+/// its clients.
+struct CopyLoop {
+    commits: Arc<AtomicUsize>,
+    stops: Arc<AtomicBool>,
+    thread: JoinHandle<()>,
+}
+
+impl CopyLoop {
+    fn start(bootstrap: &str, number: usize) -> Self {
+        let (commits, stops) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicBool::new(false)));
+        let (name, mut config) = (format!("copy-{number}"), ClientConfig::new());
+        config.set("bootstrap.servers", bootstrap);
+        let producer: Writer = config.clone().set("transactional.id", &name).create().unwrap();
+        config.set("group.id", name).set("enable.auto.commit", "false").set("auto.offset.reset", "earliest");
+        let consumer: BaseConsumer = config.create().unwrap();
+        let (committed, is_stopping) = (commits.clone(), stops.clone());
+        let thread = thread::spawn(move || {
+            producer.init_transactions(Timeout::Never).unwrap();
+            consumer.subscribe(&["input"]).unwrap();
+            while !is_stopping.load(Ordering::Relaxed) {
+                let Some(Ok(message)) = consumer.poll(Duration::from_millis(100)) else { continue };
+                while let Err(error) = copy(&producer, &consumer, number, message.offset()) {
+                    assert!(matches!(&error, KafkaError::Transaction(it) if it.txn_requires_abort()), "{error}");
+                    println!("loop {number} aborts: {error}");
+                    producer.abort_transaction(Timeout::Never).unwrap();
+                }
+                committed.fetch_add(1, Ordering::Relaxed);
+                thread::sleep(Duration::from_millis(100));
+            }
+        });
+        Self { commits, stops, thread }
+    }
+}
+
+fn copy(producer: &Writer, consumer: &BaseConsumer, partition: usize, offset: i64) -> KafkaResult<()> {
+    producer.begin_transaction()?;
+    let payload = offset.to_string();
+    producer.send(BaseRecord::<(), _>::to("output").partition(partition as i32).payload(&payload)).unwrap();
+    let mut offsets = TopicPartitionList::new();
+    offsets.add_partition_offset("input", 0, Offset::Offset(offset + 1))?;
+    producer.send_offsets_to_transaction(&offsets, &consumer.group_metadata().unwrap(), Timeout::Never)?;
+    producer.commit_transaction(Timeout::Never)
+}
