@@ -42,6 +42,7 @@ mod schemas;
 mod server_warnings;
 mod silent_server;
 mod slow_postgres;
+mod slow_senders;
 mod stalls;
 mod standalone;
 mod supervised;

@@ -7,16 +7,25 @@
 //! Produce has a budget of its own, so that neither kind of traffic can keep the other from being
 //! served.
 //!
+//! Requests that have not arrived completely cannot fill a budget: see [`Intake`].
+//!
 //! Decompressed batches count against the Produce budget too: see [`BatchMemory`].
 //!
 //! A Fetch answer is held until its client has taken it. It gets a part of what is free, never all
 //! of it: clients that do not read their answers make those of others smaller at first.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{
+    Arc, Mutex, PoisonError,
+    atomic::{AtomicUsize, Ordering},
+};
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::batch_memory::BatchMemory;
+pub(crate) use super::intake::Evicted;
+use super::{
+    batch_memory::BatchMemory,
+    intake::{Intake, Ticket},
+};
 use crate::config::LimitsConfig;
 
 /// The budgets of the process.
@@ -36,6 +45,9 @@ struct Budget {
     bytes: Arc<Semaphore>,
     /// One place, for the request that goes on when the bytes are used up.
     beyond: Arc<Semaphore>,
+    intake: Arc<Intake>,
+    /// The part of `bytes` that partly received requests hold.
+    partial: Arc<AtomicUsize>,
 }
 
 /// Bytes of all requests of clients that have not logged in.
@@ -61,7 +73,9 @@ impl Budgets {
         };
         let budget = |limit: u64| {
             let bytes = bytes(limit);
-            Budget { total: bytes.available_permits(), bytes, beyond: Arc::new(Semaphore::new(1)) }
+            let total = bytes.available_permits();
+            let (beyond, intake) = (Arc::new(Semaphore::new(1)), Arc::new(Intake::new(total)));
+            Budget { total, bytes, beyond, intake, partial: Arc::default() }
         };
         let produce = budget(config.produce_memory_bytes);
         Self {
@@ -80,10 +94,12 @@ impl Budgets {
 
     /// `throttle_time_ms` of a Produce answer: 0 while half of the memory is free, and more the less there is.
     /// Postgres takes records more slowly then than they come; producers that heed it keep them on their side, and
-    /// those that do not wait in their sockets once the memory is used up.
+    /// those that do not wait in their sockets once the memory is used up. Partly received requests do not count,
+    /// or slow senders would throttle other producers.
     pub(crate) fn produce_throttle_ms(&self) -> i32 {
         let half = (self.produce.total / 2).max(1);
-        let lacking = half.saturating_sub(self.produce.bytes.available_permits());
+        let free = self.produce.bytes.available_permits() + self.produce.partial.load(Ordering::Relaxed);
+        let lacking = half.saturating_sub(free);
         (lacking as u64 * LONGEST_THROTTLE_MS as u64 / half as u64) as i32
     }
 
@@ -107,7 +123,7 @@ impl Budgets {
 
 impl Budget {
     fn arriving(&self) -> Arriving {
-        Arriving { budget: self.clone(), bytes: None, beyond: None }
+        Arriving { budget: self.clone(), bytes: None, beyond: None, partial: None }
     }
 }
 
@@ -117,23 +133,72 @@ pub(crate) struct Arriving {
     budget: Budget,
     bytes: Option<OwnedSemaphorePermit>,
     beyond: Option<OwnedSemaphorePermit>,
+    partial: Option<Partial>,
+}
+
+/// A request of which the client has yet to send some bytes.
+#[derive(Debug)]
+struct Partial {
+    ticket: Ticket,
+    held: usize,
+    held_by_all: Arc<AtomicUsize>,
+}
+
+impl Drop for Partial {
+    fn drop(&mut self) {
+        self.held_by_all.fetch_sub(self.held, Ordering::Relaxed);
+    }
 }
 
 impl Arriving {
+    /// Marks a request of `size` bytes as partly received, until [`Arriving::complete`].
+    pub(crate) fn expect(&mut self, size: usize) {
+        let Budget { intake, partial, .. } = &self.budget;
+        self.partial = Some(Partial { ticket: intake.begin(size), held: 0, held_by_all: partial.clone() });
+    }
+
+    pub(crate) fn complete(&mut self) {
+        self.partial = None;
+    }
+
+    /// Awaits bytes from the client. `length` returns their number.
+    pub(crate) async fn receive<T>(
+        &self,
+        read: impl Future<Output = T>,
+        length: impl FnOnce(&T) -> usize,
+    ) -> Result<T, Evicted> {
+        match &self.partial {
+            Some(partial) => partial.ticket.receive(read, length).await,
+            None => Ok(read.await),
+        }
+    }
+
     /// Waits until `more` bytes are free, or for the one place that needs none.
-    pub(crate) async fn grow(&mut self, more: usize) {
+    pub(crate) async fn grow(&mut self, more: usize) -> Result<(), Evicted> {
+        let mut fits = true;
+        if let Some(partial) = &self.partial {
+            partial.ticket.grow(more).await?;
+            fits = partial.held + more <= Intake::max_held(self.budget.total);
+        }
         if self.beyond.is_some() {
-            return;
+            return Ok(());
         }
         let permits = u32::try_from(more).unwrap_or(u32::MAX);
         tokio::select! {
             biased;
-            bytes = self.budget.bytes.clone().acquire_many_owned(permits) => match (&mut self.bytes, bytes) {
-                (Some(before), Ok(bytes)) => before.merge(bytes),
-                (before, bytes) => *before = bytes.ok(),
-            },
+            bytes = self.budget.bytes.clone().acquire_many_owned(permits), if fits => {
+                match (&mut self.bytes, bytes) {
+                    (Some(before), Ok(bytes)) => before.merge(bytes),
+                    (before, bytes) => *before = bytes.ok(),
+                }
+                if let Some(partial) = &mut self.partial {
+                    partial.held += more;
+                    partial.held_by_all.fetch_add(more, Ordering::Relaxed);
+                }
+            }
             beyond = self.budget.beyond.clone().acquire_owned() => self.beyond = beyond.ok(),
         }
+        Ok(())
     }
 }
 
@@ -188,17 +253,17 @@ mod tests {
     async fn a_full_budget_waits_and_leaves_the_other_one_alone() {
         let budgets = budgets(|config| (config.produce_memory_bytes, config.other_memory_bytes) = (1_000, 100));
         let (mut first, mut beyond) = (budgets.produce(), budgets.produce());
-        first.grow(900).await;
-        timeout(SOON, beyond.grow(200)).await.expect("one may go beyond");
-        timeout(SOON, beyond.grow(5_000)).await.expect("and on");
+        first.grow(900).await.unwrap();
+        timeout(SOON, beyond.grow(200)).await.expect("one may go beyond").unwrap();
+        timeout(SOON, beyond.grow(5_000)).await.expect("and on").unwrap();
         let mut waiting = budgets.produce();
         assert!(timeout(SOON, waiting.grow(200)).await.is_err());
-        timeout(SOON, waiting.grow(50)).await.expect("what is free is free");
-        timeout(SOON, budgets.other().grow(100)).await.expect("own budget");
+        timeout(SOON, waiting.grow(50)).await.expect("what is free is free").unwrap();
+        timeout(SOON, budgets.other().grow(100)).await.expect("own budget").unwrap();
         drop(first);
-        timeout(SOON, waiting.grow(950)).await.expect("given back");
+        timeout(SOON, waiting.grow(950)).await.expect("given back").unwrap();
         drop(beyond);
-        timeout(SOON, waiting.grow(1)).await.expect("the place is free again");
+        timeout(SOON, waiting.grow(1)).await.expect("the place is free again").unwrap();
     }
 
     #[tokio::test]
@@ -207,12 +272,25 @@ mod tests {
         let mut arriving = budgets.produce();
         let mut told = Vec::new();
         for more in [500, 50, 200, 250] {
-            arriving.grow(more).await;
+            arriving.grow(more).await.unwrap();
             told.push(budgets.produce_throttle_ms());
         }
         assert_eq!(told, [0, 100, 500, 1_000]);
         drop(arriving);
         assert_eq!(budgets.produce_throttle_ms(), 0);
+    }
+
+    #[tokio::test]
+    async fn partly_received_requests_do_not_throttle_producers() {
+        let budgets = budgets(|config| config.produce_memory_bytes = 1_000);
+        let mut requests = [100, 500].map(|size| (budgets.produce(), size));
+        for (arriving, size) in &mut requests {
+            arriving.expect(*size);
+            arriving.grow(*size).await.unwrap();
+        }
+        assert_eq!(budgets.produce_throttle_ms(), 0);
+        requests.iter_mut().for_each(|(arriving, _)| arriving.complete());
+        assert_eq!(budgets.produce_throttle_ms(), 200);
     }
 
     #[tokio::test]

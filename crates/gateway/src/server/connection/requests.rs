@@ -23,7 +23,7 @@ use super::{
 use crate::{
     api::{self, Api, Kind, Reply, RequestContext, api_versions},
     config::LimitsConfig,
-    net::budget::{AnswerMemory, Arriving},
+    net::budget::{AnswerMemory, Arriving, Evicted},
     quotas::Usage,
 };
 
@@ -159,16 +159,27 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
     async fn body(&mut self, size: usize, arriving: &mut Arriving) -> Result<Bytes, End> {
         let mut pace = Pace::new();
         let mut body = BytesMut::new();
+        if self.input.buffer().len() < size {
+            arriving.expect(size);
+        }
+        let evicted = |received: usize| {
+            End::Refused(format!(
+                "the client is sending a request too slowly while others need its memory: received {received} of \
+                 {size} bytes; check the client's network, or raise --produce-memory-bytes or --other-memory-bytes"
+            ))
+        };
         let mut input = (&mut self.input).take(size as u64);
         while body.len() < size {
             if body.len() == body.capacity() {
                 let more = body.len().max(FIRST_BODY_BYTES).min(size - body.len());
-                arriving.grow(more).await;
+                arriving.grow(more).await.map_err(|Evicted| evicted(body.len()))?;
                 body.reserve(more);
             }
             let start = Instant::now();
-            match timeout(pace.left, input.read_buf(&mut body)).await {
-                Ok(Ok(read)) if read > 0 => {}
+            let read = arriving.receive(input.read_buf(&mut body), |read| *read.as_ref().unwrap_or(&0));
+            match timeout(pace.left, read).await {
+                Ok(Ok(Ok(read))) if read > 0 => {}
+                Ok(Err(Evicted)) => return Err(evicted(body.len())),
                 Ok(_) => return Err(End::Gone),
                 Err(_) => {
                     let reason = format!("timed out reading a request: received {} of {size} bytes", body.len());
@@ -178,6 +189,7 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
             pace.note(body.len(), start.elapsed());
             self.connection.activity.touch();
         }
+        arriving.complete();
         Ok(body.freeze())
     }
 
