@@ -108,7 +108,7 @@ impl Schema {
         };
         let built = async {
             let mut connection = self.db.connect_alone().await?;
-            let built = deferred::build(&self.db, &mut connection).await;
+            let built = lock.hold(deferred::build(&self.db, &mut connection)).await;
             let _ = connection.close().await; // the result is what counts
             built
         }
@@ -124,8 +124,8 @@ impl Schema {
         // What this look objects to may be another gateway's migration, half seen: the lock decides.
         let nothing_pending = facts.pending(config.schema_profile).is_ok_and(|scripts| scripts.is_empty());
         if !nothing_pending || !facts.has_indexes {
-            let mut lock = MigrationLock::acquire(&self.db).await?;
-            let outcome = apply(connection, tables, &mut lock, config, &mut applied).await;
+            let lock = MigrationLock::acquire(&self.db).await?;
+            let outcome = lock.hold(apply(connection, tables, &lock, config, &mut applied)).await;
             lock.release().await;
             outcome?;
         }
@@ -140,7 +140,7 @@ impl Schema {
 async fn apply(
     connection: &mut PgConnection,
     tables: &Tables,
-    lock: &mut MigrationLock,
+    lock: &MigrationLock,
     config: &PostgresConfig,
     applied: &mut Vec<String>,
 ) -> Result<(), StoreError> {
@@ -191,7 +191,7 @@ async fn apply(
 async fn run(
     connection: &mut PgConnection,
     tables: &Tables,
-    lock: &mut MigrationLock,
+    lock: &MigrationLock,
     script: &Script,
     config: &PostgresConfig,
 ) -> Result<(), StoreError> {

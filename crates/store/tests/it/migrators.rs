@@ -165,6 +165,73 @@ async fn a_migrator_that_died_leaves_no_lock() {
     migrate(database.store()).await;
 }
 
+/// Makes the next schema change take this long. A sequence counts the changes, because it is not rolled back.
+async fn delay_next_schema_change(sql: &mut PgConnection, seconds: u32) {
+    let delay = format!(
+        "CREATE SEQUENCE public.changes; \
+         CREATE FUNCTION public.delay() RETURNS event_trigger LANGUAGE plpgsql AS \
+           $$ BEGIN IF nextval('public.changes') = 1 THEN PERFORM pg_sleep({seconds}); END IF; END $$; \
+         CREATE EVENT TRIGGER delay ON ddl_command_start EXECUTE FUNCTION public.delay()"
+    );
+    run(sql, &delay).await;
+}
+
+async fn until_delayed(sql: &mut PgConnection) {
+    while number(sql, "SELECT is_called::int::bigint FROM public.changes").await == 0 {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+}
+
+/// With this migration timeout, a silent holder loses the lock after 5 s.
+const SHORT_TIMEOUT: Duration = Duration::from_secs(20);
+
+#[tokio::test]
+async fn a_frozen_migrator_loses_its_lock_and_stops_when_it_resumes() {
+    let database = TestDatabase::new().await;
+    let mut sql = database.connection().await;
+    run(&mut sql, "DELETE FROM queue.metadata_queue_kafka_migration WHERE script LIKE 'V020%'").await;
+    // The migrator pauses between its attempts to lock this table.
+    let mut reader = database.connection().await;
+    run(&mut reader, "BEGIN; LOCK queue.metadata_queue_kafka_transaction_offset IN ACCESS SHARE MODE").await;
+    delay_next_schema_change(&mut sql, 0).await;
+    let store = store_that_migrates_within(&database, SHORT_TIMEOUT);
+    // A future that is not polled is frozen.
+    let mut frozen = Box::pin(store.schema.migrate());
+    tokio::select! {
+        result = &mut frozen => panic!("{result:?}"),
+        () = until_delayed(&mut sql) => {}
+    }
+    let waiting = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() \
+        AND state = 'active' AND query LIKE 'SET LOCAL statement_timeout%'";
+    while number(&mut sql, waiting).await > 0 {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    run(&mut reader, "COMMIT").await;
+    assert_eq!(migrate(database.store()).await.applied, ["V020__waiting_offsets.sql"]);
+    let error = frozen.await.unwrap_err();
+    assert!(error.to_string().contains("lost the migration lock") && error.passes_by_itself(), "{error}");
+}
+
+#[tokio::test]
+async fn a_long_migration_or_index_build_keeps_its_lock() {
+    let outlasts_the_timeout = async |damage: &str| {
+        let database = TestDatabase::new().await;
+        let mut sql = database.connection().await;
+        run(&mut sql, damage).await;
+        delay_next_schema_change(&mut sql, 7).await;
+        assert!(migrate(&store_that_migrates_within(&database, SHORT_TIMEOUT)).await.indexes_complete);
+        assert_eq!(number(&mut sql, "SELECT is_called::int::bigint FROM public.changes").await, 1, "{damage}");
+    };
+    tokio::join!(
+        outlasts_the_timeout("DELETE FROM queue.metadata_queue_kafka_migration WHERE script LIKE 'V020%'"),
+        outlasts_the_timeout(
+            "DROP INDEX queue.idx_metadata_queue_message_kafka_producer; \
+             CREATE INDEX idx_metadata_queue_message_kafka_producer ON ONLY queue.metadata_queue_message \
+               (topic_id, partition_id, kafka_producer_id, enqueue_seq) WHERE kafka_producer_id IS NOT NULL"
+        ),
+    );
+}
+
 #[tokio::test]
 async fn a_schema_is_known_again_where_postgres_quotes_every_name() {
     let database = TestDatabase::new().await;

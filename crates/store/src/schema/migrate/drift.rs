@@ -107,7 +107,7 @@ pub(super) async fn repair(db: &Database, connection: &mut PgConnection) -> Resu
         return Ok(DriftReport { repaired: Vec::new(), remaining: found });
     }
     let lock = MigrationLock::acquire(db).await?;
-    let report = repair_locked(connection, db.tables()).await;
+    let report = lock.hold(repair_locked(connection, db.tables())).await;
     lock.release().await;
     report
 }
