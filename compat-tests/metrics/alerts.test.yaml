@@ -19,6 +19,9 @@ tests:
       - {series: 'kafka_consumergroup_current_offset{job="j", instance="a", consumergroup="q", topic="t", partition="0"}', values: 7x600}
       - {series: 'pgqueue_gateway_queue_oldest_seconds{job="j", instance="a", consumergroup="q", topic="t"}', values: 2x600}
       - {series: 'pgqueue_gateway_queue_records{job="j", instance="a", consumergroup="q", topic="t", state="dead"}', values: 0x10 9x570 4x20}
+      # Some transaction is always open, but never the same one.
+      - {series: 'pgqueue_gateway_open_transaction_offset{job="j", instance="a", topic="t", partition="0"}', values: 0+50x600}
+      - {series: 'pgqueue_gateway_open_transaction_blocked_records{job="j", instance="a", topic="t", partition="0"}', values: 20x600}
       - {series: 'pgqueue_gateway_time_partitions_ahead{job="j", instance="a"}', values: 4x600}
       - {series: 'pgqueue_gateway_oldest_snapshot_seconds{job="j", instance="a", holder="session"}', values: 60x600}
       - {series: 'pgqueue_gateway_oldest_snapshot_transactions{job="j", instance="a", holder="session"}', values: 50x600}
@@ -41,6 +44,10 @@ tests:
       # A record dies while the group moves to another gateway.
       - {series: 'pgqueue_gateway_queue_records{job="j", instance="a", consumergroup="q", topic="t", state="dead"}', values: 3x318}
       - {series: 'pgqueue_gateway_queue_records{job="j", instance="b", consumergroup="q", topic="t", state="dead"}', values: _x319 4x280}
+      # The partition moves to another gateway while a transaction is open.
+      - {series: 'pgqueue_gateway_open_transaction_offset{job="j", instance="a", topic="t", partition="1"}', values: _x322 5 stale}
+      - {series: 'pgqueue_gateway_open_transaction_offset{job="j", instance="b", topic="t", partition="1"}', values: _x323 5x9}
+      - {series: 'pgqueue_gateway_open_transaction_blocked_records{job="j", instance="b", topic="t", partition="1"}', values: _x323 1+10x9}
       - {series: 'kafka_consumergroup_ahead{job="j", instance="a", consumergroup="h", topic="t", partition="0"}', values: 3x600}
       - {series: 'pgqueue_gateway_time_partitions_ahead{job="j", instance="a"}', values: 0x600}
       - {series: 'pgqueue_gateway_oldest_snapshot_seconds{job="j", instance="a", holder="session"}', values: 0+300x600}
@@ -56,6 +63,7 @@ tests:
           - {labels: '{alertname="GatewayNotReady"}', value: 1}
           - {labels: '{alertname="ConsumerStuck"}', value: 1}
           - {labels: '{alertname="GroupHoldsRecords"}', value: 1}
+          - {labels: '{alertname="TransactionBlocksConsumers"}', value: 1}
           - {labels: '{alertname="QueueBacklogOld"}', value: 1}
           - {labels: '{alertname="QueueRecordsDead"}', value: 1}
           - {labels: '{alertname="GroupPastTheEnd"}', value: 1}

@@ -11,6 +11,7 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
+from collections.abc import Iterator
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
@@ -49,7 +50,7 @@ def main(binary):
         http = gateway.ready_url.split("/")[2]
         use(gateway.kafka)
         receive_one(url)
-        with waiting_consumer(gateway.kafka), prometheus(folder, http) as server:
+        with waiting_consumer(gateway.kafka), open_transaction(gateway.kafka), prometheus(folder, http) as server:
             use(gateway.kafka)
             run = Checks(f"http://{http}/metrics", server)
             run.all()
@@ -83,6 +84,20 @@ def waiting_consumer(bootstrap):
     finally:
         process.terminate()
         process.wait(SECONDS)
+
+
+@contextlib.contextmanager
+def open_transaction(bootstrap: str) -> Iterator[None]:
+    """A producer that commits only when its input ends."""
+    options = ["-X", "transactional.id=open", "-X", "transaction.timeout.ms=900000"]
+    command = ["kcat", "-P", "-b", bootstrap, "-t", "blocked", "-p", "0", *options]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL, bufsize=0) as process:
+        assert process.stdin
+        process.stdin.write(b"record\n" * 1000)
+        try:
+            yield
+        finally:
+            process.kill()
 
 
 @contextlib.contextmanager
@@ -129,6 +144,8 @@ class Checks:
         alerts = [(rule["name"], rule["query"]) for group in self.ask("rules")["groups"] for rule in group["rules"]]
         for name, expression in alerts:
             self.check(f"alert {name}", lambda e=expression: self.expression(e, needs_data=False))
+        blocked = dict(alerts)["TransactionBlocksConsumers"].replace("offset 5m", "offset 3s")
+        self.check("an open transaction matches its alert", lambda: self.expression(blocked, needs_data=True))
         dashboard = json.loads(DASHBOARD.read_text(encoding="utf-8"))
         for title, expression in shown(dashboard):
             self.check(f"panel {title}: {expression}", lambda e=expression: self.expression(e, needs_data=True))

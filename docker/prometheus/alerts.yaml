@@ -54,6 +54,21 @@ groups:
             retention, and time or size limits can delete the records before it reads them. Restart its consumers, or
             delete the group if it is obsolete (kafka-consumer-groups --delete --group GROUP).
 
+      - alert: TransactionBlocksConsumers
+        expr: >-
+          max by (job, topic, partition) (pgqueue_gateway_open_transaction_blocked_records) > 0
+          and max by (job, topic, partition) (pgqueue_gateway_open_transaction_offset)
+          == max by (job, topic, partition) (pgqueue_gateway_open_transaction_offset offset 5m)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "An open transaction blocks {{ $value }} records of {{ $labels.topic }}/{{ $labels.partition }}"
+          description: >-
+            A Kafka transaction has been open for more than five minutes. read_committed consumers and workers cannot
+            read past its first record, and their lag does not show the blocked records. Find its producer and restart
+            it with the same transactional.id, or wait for the transaction's timeout. See "Open transaction" in
+            docs/monitoring.md.
+
       - alert: QueueBacklogOld
         expr: max by (job, consumergroup, topic) (pgqueue_gateway_queue_oldest_seconds) > 900
         for: 15m

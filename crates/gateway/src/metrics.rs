@@ -220,7 +220,13 @@ impl Scrape {
             series.map(move |of| ([("topic", of.topic.as_str()), ("partition", &of.partition)], value(of)))
         };
         text.gauge(defs::TOPIC_PARTITION_CURRENT_OFFSET, each(|of| of.end))?;
-        text.gauge(defs::TOPIC_PARTITION_OLDEST_OFFSET, each(|of| of.start))
+        text.gauge(defs::TOPIC_PARTITION_OLDEST_OFFSET, each(|of| of.start))?;
+        let open = || {
+            let series = self.reading.open_transactions.iter();
+            series.map(|of| ([("topic", of.topic.as_str()), ("partition", &of.partition)], of))
+        };
+        text.gauge(defs::OPEN_TRANSACTION_OFFSET, open().map(|(labels, of)| (labels, of.stable)))?;
+        text.gauge(defs::OPEN_TRANSACTION_BLOCKED_RECORDS, open().map(|(labels, of)| (labels, of.end - of.stable)))
     }
 
     fn groups(&self, text: &mut Text) -> fmt::Result {

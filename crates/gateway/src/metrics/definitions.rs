@@ -91,6 +91,13 @@ metrics! {
             "Log end offset of each partition that this gateway leads";
         TOPIC_PARTITION_OLDEST_OFFSET: Gauge, "kafka_topic_partition_oldest_offset", ["topic", "partition"],
             "Log start offset of each partition that this gateway leads";
+        OPEN_TRANSACTION_OFFSET: Gauge, "pgqueue_gateway_open_transaction_offset", ["topic", "partition"],
+            "Last stable offset of each partition that this gateway leads; reported only while a Kafka transaction is \
+             open there";
+        OPEN_TRANSACTION_BLOCKED_RECORDS: Gauge, "pgqueue_gateway_open_transaction_blocked_records",
+            ["topic", "partition"],
+            "Offsets from the last stable offset to the log end, which read_committed consumers cannot read yet and \
+             consumer lag excludes; reported only while a Kafka transaction is open";
     }
     "Consumer groups" {
         CONSUMERGROUPS: Gauge, "kafka_consumergroups", ["state"],

@@ -39,6 +39,8 @@ pub(crate) struct Reading {
     pub(super) queues: Option<Vec<QueueDepth>>,
     /// Of the partitions that are led here.
     pub(super) ends: Option<Vec<PartitionEnds>>,
+    /// The same partitions, if they have an open transaction. Bounded separately, so that each keeps its labels.
+    pub(super) open_transactions: Vec<PartitionEnds>,
     /// By state, of those that are coordinated here.
     pub(super) groups: Option<BTreeMap<&'static str, u64>>,
     pub(super) usage: Option<Usage>,
@@ -108,11 +110,14 @@ impl Readings {
             Some(all_lag) => found("queue depths", self.queues(all_lag).await),
             None => None,
         };
+        let ends = found("partition offsets", self.ends().await);
+        let open_transactions = ends.iter().flatten().filter(|ends| ends.stable < ends.end).cloned();
         Reading {
             all_lag,
             queues,
             lag,
-            ends: found("partition offsets", self.ends().await),
+            open_transactions: bounded(open_transactions, self.max_series),
+            ends: ends.map(|ends| bounded(ends.into_iter(), self.max_series)),
             groups: found("group states", self.groups().await),
             usage: found("table statistics", self.store.schema.usage().await),
             took: Duration::ZERO,
@@ -139,7 +144,7 @@ impl Readings {
             let end = ends.get(key)?;
             Some(PartitionEnds::new(topic, *index, *end))
         });
-        Ok(bounded(found, self.max_series))
+        Ok(found.collect())
     }
 
     async fn groups(&self) -> Result<BTreeMap<&'static str, u64>, ApiError> {

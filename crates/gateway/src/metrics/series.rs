@@ -11,6 +11,7 @@ pub(crate) struct PartitionEnds {
     pub(super) topic: String,
     pub(super) partition: String,
     pub(super) start: i64,
+    pub(super) stable: i64,
     pub(super) end: i64,
 }
 
@@ -47,15 +48,15 @@ pub(super) fn bounded<S: Series>(series: impl Iterator<Item = S>, max: usize) ->
 
 impl PartitionEnds {
     pub(super) fn new(topic: &Topic, partition: i32, end: LogEnd) -> Self {
-        let (start, end) = (end.start.get(), end.high.get());
-        Self { topic: topic.name.clone(), partition: partition.to_string(), start, end }
+        let (start, stable, end) = (end.start.get(), end.stable.get(), end.high.get());
+        Self { topic: topic.name.clone(), partition: partition.to_string(), start, stable, end }
     }
 }
 
 impl Series for PartitionEnds {
     fn join(self, other: Self) -> Self {
         let label = || OTHER.to_owned();
-        Self { topic: label(), partition: label(), start: self.start + other.start, end: self.end + other.end }
+        Self { topic: label(), partition: label(), start: self.start + other.start, stable: self.stable + other.stable, end: self.end + other.end }
     }
 }
 
@@ -107,7 +108,7 @@ mod tests {
     use super::*;
 
     fn ends(partition: &str, end: i64) -> PartitionEnds {
-        PartitionEnds { topic: "t".to_owned(), partition: partition.to_owned(), start: 0, end }
+        PartitionEnds { topic: "t".to_owned(), partition: partition.to_owned(), start: 0, stable: 0, end }
     }
 
     #[test]

@@ -56,6 +56,7 @@ mod tests {
             time_partitions: TimeCoverage { partitions: 1, ahead: 0, ahead_for: None },
             oldest_snapshots: vec![OldestSnapshot { holder: name(), transactions: 1, held_for: Some(Duration::ZERO) }],
         };
+        let ends = PartitionEnds { topic: name(), partition: name(), start: 0, stable: 0, end: 1 };
         Scrape {
             is_ready: true,
             started: 0.0,
@@ -77,7 +78,8 @@ mod tests {
                 all_lag: None,
                 lag: Some(vec![lag]),
                 queues: Some(vec![QueueDepth::default()]),
-                ends: Some(vec![PartitionEnds { topic: name(), partition: name(), start: 0, end: 0 }]),
+                ends: Some(vec![ends.clone()]),
+                open_transactions: vec![ends],
                 groups: Some([("Stable", 1)].into()),
                 usage: Some(usage),
                 took: Duration::ZERO,
