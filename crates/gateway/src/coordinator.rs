@@ -30,6 +30,7 @@ mod lock;
 mod members;
 mod offsets;
 mod partition_leases;
+mod rebalance_log;
 mod save;
 mod share_groups;
 mod share_offsets;

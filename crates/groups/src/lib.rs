@@ -51,6 +51,7 @@ mod membership;
 mod outcome;
 mod owned_partition;
 mod partition;
+mod rebalance;
 mod reply;
 mod request;
 mod settings;
@@ -75,6 +76,7 @@ pub use self::{
     outcome::Outcome,
     owned_partition::OwnedPartition,
     partition::Partition,
+    rebalance::{Rebalance, RebalanceCause, RebalanceReason},
     reply::{Awaiting, JoinMember, JoinReply, JoinToken, LeaveReply, LeaveResult, Reply, SyncReply, SyncToken},
     request::{CommitRequest, HeartbeatRequest, JoinRequest, LeaveRequest, LeavingMember, Protocol, SyncRequest},
     settings::Settings,

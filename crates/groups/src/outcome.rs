@@ -6,6 +6,7 @@ use crate::{
     group::Group,
     membership::{Journal, MemberChanges},
     owned_partition::OwnedPartition,
+    rebalance::Rebalance,
     reply::Reply,
     share::ShareState,
     stored::StoredGroup,
@@ -24,6 +25,8 @@ pub struct Outcome {
     pub members: MemberChanges,
     /// The partitions to lease before any reply is sent.
     pub acquired: Vec<OwnedPartition>,
+    /// Takes effect when the outcome is saved.
+    pub rebalance: Option<Rebalance>,
     pub(crate) undo: Option<Undo>,
 }
 
@@ -48,9 +51,9 @@ impl Outcome {
 }
 
 impl From<ClassicOutcome> for Outcome {
-    fn from(ClassicOutcome { replies, save }: ClassicOutcome) -> Outcome {
+    fn from(ClassicOutcome { replies, save, rebalance }: ClassicOutcome) -> Outcome {
         let (save, undo) = save.map(|save| (StoredGroup::Classic(save.group), Undo::Classic(save.undo))).unzip();
         let acquired = save.as_ref().map(StoredGroup::owned_partitions).unwrap_or_default();
-        Outcome { replies, save, members: MemberChanges::default(), acquired, undo }
+        Outcome { replies, save, members: MemberChanges::default(), acquired, rebalance, undo }
     }
 }

@@ -1,5 +1,6 @@
 use std::{
     collections::BTreeMap,
+    net::IpAddr,
     time::{Duration, Instant},
 };
 
@@ -17,11 +18,14 @@ use super::{
 use crate::{
     authentication::{Principal, Session},
     config::{Mechanism, Passwords, PasswordsOf, ServerConfig},
-    runtime::log_limit::LogLimit,
+    runtime::log_limit::{LogLimit, shortened},
 };
 
 /// Until somebody who was refused is told so (Kafka: `connection.failed.authentication.delay.ms`).
 const REFUSAL_DELAY: Duration = Duration::from_millis(100);
+
+/// Failures that are logged per client address and minute. Each of them has another user.
+const LOGGED_FAILURES: u32 = 10;
 
 /// Judges the tokens of clients.
 pub(crate) struct Authenticator {
@@ -34,6 +38,8 @@ pub(crate) struct Authenticator {
     /// Until a client has to log in again; 0: never.
     lifetime: Duration,
     log_limit: LogLimit,
+    failures_by_address: LogLimit,
+    failures_by_user: LogLimit<(IpAddr, Option<String>)>,
 }
 
 /// The answer to a token.
@@ -65,6 +71,8 @@ impl Authenticator {
             delegation_tokens,
             lifetime,
             log_limit: LogLimit::default(),
+            failures_by_address: LogLimit::per_minute(LOGGED_FAILURES),
+            failures_by_user: LogLimit::default(),
         }
     }
 
@@ -120,6 +128,8 @@ impl Authenticator {
         challenge: Option<Box<Challenge>>,
         token: &[u8],
     ) -> Result<Step, LoginError> {
+        // The step consumes the challenge, which has the user.
+        let scram_user = challenge.as_deref().and_then(|challenge| scram::claimed_user(Some(challenge), token));
         let step = match changed_mechanism(session, mechanism) {
             Some(refusal) => Err(refusal),
             None => match mechanism {
@@ -136,16 +146,32 @@ impl Authenticator {
         let step = step.and_then(|step| keep_user(session, step));
         if let Err(error) = &step {
             session.login.refuse();
-            let (peer, listener, mechanism) = (session.peer, session.listener.name.as_str(), mechanism.name());
-            if self.log_limit.allows(peer.ip()) {
-                warn!(
-                    target: "audit", %peer, listener, mechanism, %error,
-                    "authentication failed (logged at most once per minute per client address)"
-                );
-            }
+            let user = match mechanism {
+                Mechanism::Plain => plain::claimed_user(token),
+                Mechanism::OauthBearer => self.oauth_bearer.claimed_user(token),
+                Mechanism::ScramSha256 | Mechanism::ScramSha512 => {
+                    scram_user.or_else(|| scram::claimed_user(None, token))
+                }
+            };
+            self.log_failure(session, mechanism, user.as_deref(), error);
             sleep(REFUSAL_DELAY).await;
         }
         step
+    }
+
+    fn log_failure(&self, session: &Session, mechanism: Mechanism, user: Option<&str>, error: &LoginError) {
+        let (peer, listener, mechanism) = (session.peer, session.listener.name.as_str(), mechanism.name());
+        let user = user.filter(|user| !user.is_empty()).map(shortened);
+        if !self.failures_by_address.is_exhausted(&peer.ip())
+            && let Some(suppressed) = self.failures_by_user.admit((peer.ip(), user.clone()))
+            && self.failures_by_address.allows(peer.ip())
+        {
+            warn!(
+                target: "audit", %peer, listener, mechanism, user, error = shortened(&error.to_string()),
+                suppressed = (suppressed > 0).then_some(suppressed),
+                "authentication failed (logged at most once per minute per client address and user)"
+            );
+        }
     }
 
     fn let_in(session: &Session, mechanism: Mechanism, identity: &Identity, lifetime: Option<Duration>) {

@@ -33,6 +33,14 @@ impl OauthBearer {
         Self { config, keys }
     }
 
+    /// The token's unverified subject, or else the authorization ID.
+    pub(super) fn claimed_user(&self, message: &[u8]) -> Option<String> {
+        let (authorization_id, token) = parse(message)?;
+        let claims = token::unverified_claims(token).unwrap_or_default();
+        let subject = claims.get(&self.config.sasl_oauthbearer_sub_claim).and_then(Value::as_str);
+        Some(subject.unwrap_or(authorization_id).to_owned())
+    }
+
     pub(super) async fn check(&self, message: &[u8]) -> Result<Step, LoginError> {
         let (authorization_id, token) =
             parse(message).ok_or_else(|| refused("the SASL message is malformed or has no bearer token"))?;

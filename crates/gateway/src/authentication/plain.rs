@@ -41,6 +41,14 @@ pub(super) async fn check(
     }
 }
 
+/// The user that a message names. In a malformed message, that field could be the password.
+pub(super) fn claimed_user(token: &[u8]) -> Option<String> {
+    match token.splitn(4, |byte| *byte == 0).collect::<Vec<_>>()[..] {
+        [_, user, _] => Some(String::from_utf8_lossy(user).into_owned()),
+        _ => None,
+    }
+}
+
 /// Compares digests, so that the time taken reveals neither a password's length nor whether the user exists.
 fn is_listed(users: &Passwords, user: &str, password: &str) -> bool {
     let expected = users.get(user);

@@ -74,6 +74,15 @@ pub(super) async fn step(
     }
 }
 
+/// The user or delegation token ID that the client's first message names.
+pub(super) fn claimed_user(challenge: Option<&Challenge>, token: &[u8]) -> Option<String> {
+    let bare = match challenge {
+        Some(challenge) => challenge.client_first.as_str(),
+        None => std::str::from_utf8(token).ok()?.splitn(3, ',').nth(2)?,
+    };
+    unescaped(bare.split(',').next()?.strip_prefix("n=")?)
+}
+
 /// Whether that is the user's password; it takes as long if there is no such user.
 pub(super) async fn is_password(security: &Security, user: &str, password: &str) -> Result<bool, LoginError> {
     let found = security.scram_credential(user, &ScramMechanism::ALL.map(ScramMechanism::name)).await?;

@@ -10,7 +10,8 @@ use tokio::sync::Notify;
 use wire::ErrorCode;
 
 use super::{
-    active_group::ActiveGroup, clock::MonotonicClock, environment::EnvironmentCache, slot::SlotGroups, written::Written,
+    active_group::ActiveGroup, clock::MonotonicClock, environment::EnvironmentCache, rebalance_log::RebalanceLog,
+    slot::SlotGroups, written::Written,
 };
 use crate::{acl::Authorizer, config::ServerConfig, membership::Membership, runtime::shutdown::Shutdown};
 
@@ -33,6 +34,7 @@ pub(crate) struct Coordinator {
     pub(super) written: tokio::sync::Mutex<Written>,
     /// As of the last look.
     pub(super) stuck_ahead: Mutex<Vec<StuckAhead>>,
+    pub(super) rebalance_log: RebalanceLog,
 }
 
 impl Coordinator {
@@ -56,6 +58,7 @@ impl Coordinator {
             assigned: Notify::new(),
             written: tokio::sync::Mutex::default(),
             stuck_ahead: Mutex::default(),
+            rebalance_log: RebalanceLog::default(),
         })
     }
 

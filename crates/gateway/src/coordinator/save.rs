@@ -33,8 +33,13 @@ impl Coordinator {
             saved
         };
         locked.state.revision = saved.inspect_err(|error| self.revert(locked, *error))?;
-        let Some((Outcome { replies, save, acquired, .. }, _)) = locked.unsaved.take() else { return Ok(()) };
+        let Some((Outcome { replies, save, acquired, rebalance, .. }, _)) = locked.unsaved.take() else {
+            return Ok(());
+        };
         locked.state.waiting.answer(replies);
+        if let Some(rebalance) = &rebalance {
+            self.rebalance_log.write(&locked.group.id, locked.state.group.group_type(), rebalance);
+        }
         if !acquired.is_empty() || save.as_ref().is_some_and(StoredGroup::is_assigned) {
             self.assigned.notify_one();
         }

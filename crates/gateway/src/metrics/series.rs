@@ -56,7 +56,13 @@ impl PartitionEnds {
 impl Series for PartitionEnds {
     fn join(self, other: Self) -> Self {
         let label = || OTHER.to_owned();
-        Self { topic: label(), partition: label(), start: self.start + other.start, stable: self.stable + other.stable, end: self.end + other.end }
+        Self {
+            topic: label(),
+            partition: label(),
+            start: self.start + other.start,
+            stable: self.stable + other.stable,
+            end: self.end + other.end,
+        }
     }
 }
 

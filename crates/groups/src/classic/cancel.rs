@@ -1,7 +1,7 @@
 //! A connection that is lost while its request waits.
 
 use super::{group::ClassicGroup, outcome::ClassicOutcome};
-use crate::{reply::Awaiting, time::Millis};
+use crate::{rebalance::RebalanceReason, reply::Awaiting, time::Millis};
 
 impl ClassicGroup {
     /// Apache Kafka does not notice. Here the member is no longer taken for one that waits: it has its session timeout
@@ -14,7 +14,7 @@ impl ClassicGroup {
             let (member_id, can_return) = (member_id.clone(), member.can_return);
             self.start_session(now, &member_id);
             if !can_return {
-                self.expire_member(now, &member_id, &mut out);
+                self.expire_member(now, &member_id, RebalanceReason::MemberDisconnected, &mut out);
             }
         }
         self.finish(out)

@@ -1,7 +1,7 @@
 //! Deadlines that pass.
 
 use super::{group::ClassicGroup, outcome::ClassicOutcome, state::ClassicGroupState as State};
-use crate::{error::GroupError, time::Millis};
+use crate::{error::GroupError, rebalance::RebalanceReason, time::Millis};
 
 enum Due {
     Pending(String),
@@ -18,7 +18,9 @@ impl ClassicGroup {
         {
             match due {
                 Due::Pending(member_id) => self.expire_pending(now, &member_id, &mut out),
-                Due::Member(member_id) => self.expire_member(now, &member_id, &mut out),
+                Due::Member(member_id) => {
+                    self.expire_member(now, &member_id, RebalanceReason::SessionTimeout, &mut out)
+                }
                 Due::Join => self.expire_join(now, &mut out),
                 Due::Sync => self.expire_sync(now, &mut out),
             }
@@ -43,10 +45,16 @@ impl ClassicGroup {
         self.complete_join_if_all_joined(now, out);
     }
 
-    pub(super) fn expire_member(&mut self, now: Millis, member_id: &str, out: &mut ClassicOutcome) {
+    pub(super) fn expire_member(
+        &mut self,
+        now: Millis,
+        member_id: &str,
+        reason: RebalanceReason,
+        out: &mut ClassicOutcome,
+    ) {
         self.remove_member(member_id, GroupError::UnknownMemberId, out);
         match self.state {
-            State::Stable | State::CompletingRebalance => self.prepare_rebalance(now, out),
+            State::Stable | State::CompletingRebalance => self.prepare_rebalance(now, reason.of_member(member_id), out),
             _ => self.complete_join_if_all_joined(now, out),
         }
     }
@@ -78,8 +86,8 @@ impl ClassicGroup {
         for member_id in &late {
             self.remove_member(member_id, GroupError::UnknownMemberId, out);
         }
-        if !late.is_empty() {
-            self.prepare_rebalance(now, out);
+        if let Some(member_id) = late.first() {
+            self.prepare_rebalance(now, RebalanceReason::RebalanceTimeout.of_member(member_id), out);
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{member::Member, state::ClassicGroupState as State};
-use crate::{error::GroupError, settings::Settings, time::Millis};
+use crate::{error::GroupError, rebalance::RebalanceCause, settings::Settings, time::Millis};
 
 /// One group of the classic protocol.
 #[derive(Debug, Clone)]
@@ -14,6 +14,8 @@ pub struct ClassicGroup {
     pub(super) state_since: Millis,
     /// `PreparingRebalance` was entered from `Empty`: the initial delay runs.
     pub(super) is_initial: bool,
+    /// Why `PreparingRebalance` was entered.
+    pub(super) rebalance_cause: Option<RebalanceCause>,
     pub(super) protocol_type: Option<String>,
     pub(super) protocol_name: Option<String>,
     pub(super) generation: i32,
@@ -53,6 +55,7 @@ impl ClassicGroup {
             state: State::Empty,
             state_since: now,
             is_initial: false,
+            rebalance_cause: None,
             protocol_type: None,
             protocol_name: None,
             generation: 0,

@@ -8,6 +8,7 @@
 use super::{group::ClassicGroup, member::Member, outcome::ClassicOutcome, state::ClassicGroupState as State};
 use crate::{
     error::GroupError,
+    rebalance::RebalanceReason,
     reply::{Awaiting, JoinMember, JoinReply, JoinToken},
     request::JoinRequest,
     time::Millis,
@@ -121,7 +122,7 @@ impl ClassicGroup {
         let can_return = !request.member_id.is_empty() || request.instance_id.is_some();
         self.members.insert(member_id.clone(), Member::new(request, can_return));
         self.await_join(now, token, &member_id, out);
-        self.rebalance_or_complete_join(now, out);
+        self.rebalance_or_complete_join(now, RebalanceReason::MemberJoined.of_member(&member_id), out);
     }
 
     fn rejoin_member(
@@ -132,11 +133,15 @@ impl ClassicGroup {
         request: &JoinRequest,
         out: &mut ClassicOutcome,
     ) {
+        let mut reason = RebalanceReason::LeaderRejoined;
         if let Some(member) = self.members.get_mut(member_id) {
+            if member.protocols != request.protocols {
+                reason = RebalanceReason::SubscriptionChanged;
+            }
             member.update(request);
         }
         self.await_join(now, token, member_id, out);
-        self.rebalance_or_complete_join(now, out);
+        self.rebalance_or_complete_join(now, reason.of_member(member_id), out);
     }
 
     /// A new member may wait only so long: it has no id to send heartbeats with, and a client that gave up and came

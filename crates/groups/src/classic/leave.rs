@@ -6,6 +6,7 @@
 use super::{group::ClassicGroup, outcome::ClassicOutcome, state::ClassicGroupState as State};
 use crate::{
     error::GroupError,
+    rebalance::{RebalanceCause, RebalanceReason},
     reply::{LeaveReply, LeaveResult},
     request::{LeaveRequest, LeavingMember},
     time::Millis,
@@ -25,7 +26,11 @@ impl ClassicGroup {
             members.push(LeaveResult { member_id, instance_id, error });
         }
         if self.members.len() < size {
-            self.rebalance_or_complete_join(now, &mut out);
+            let left = members.iter().find(|member| member.error.is_none());
+            // An administrator may name a static member by its instance ID only.
+            let member_id = left.and_then(|left| Some(left.member_id.clone()).filter(|id| !id.is_empty()));
+            let cause = RebalanceCause { reason: RebalanceReason::MemberLeft, member_id };
+            self.rebalance_or_complete_join(now, cause, &mut out);
         } else {
             self.maybe_complete_join(now, &mut out);
         }

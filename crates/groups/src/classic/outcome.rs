@@ -3,6 +3,7 @@
 use super::{group::ClassicGroup, member::Member};
 use crate::{
     error::GroupError,
+    rebalance::Rebalance,
     reply::{Awaiting, JoinReply, JoinToken, Reply, SyncReply, SyncToken},
     stored::StoredClassicGroup,
     time::Millis,
@@ -12,6 +13,7 @@ use crate::{
 pub(crate) struct ClassicOutcome {
     pub(crate) replies: Vec<Reply>,
     pub(crate) save: Option<ClassicSave>,
+    pub(crate) rebalance: Option<Rebalance>,
 }
 
 #[derive(Debug)]

@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{
     error::GroupError,
+    rebalance::{Rebalance, RebalanceCause},
     reply::{Awaiting, SyncReply},
     time::Millis,
 };
@@ -17,15 +18,16 @@ const NONE_JOINED_RETRY_MS: Millis = 1_000;
 
 impl ClassicGroup {
     /// The membership changed.
-    pub(super) fn rebalance_or_complete_join(&mut self, now: Millis, out: &mut ClassicOutcome) {
+    pub(super) fn rebalance_or_complete_join(&mut self, now: Millis, cause: RebalanceCause, out: &mut ClassicOutcome) {
         if self.state == State::PreparingRebalance {
             self.maybe_complete_join(now, out);
         } else {
-            self.prepare_rebalance(now, out);
+            self.prepare_rebalance(now, cause, out);
         }
     }
 
-    pub(super) fn prepare_rebalance(&mut self, now: Millis, out: &mut ClassicOutcome) {
+    pub(super) fn prepare_rebalance(&mut self, now: Millis, cause: RebalanceCause, out: &mut ClassicOutcome) {
+        self.rebalance_cause = Some(cause);
         if self.state == State::CompletingRebalance {
             self.take_assignments_back(now, out);
         }
@@ -70,6 +72,8 @@ impl ClassicGroup {
         let undo = ClassicUndo { before, keep: out.replies.len(), then: AfterUndo::CompleteLater };
         self.begin_generation(now);
         self.announce_generation(now, out);
+        let (generation, members) = (self.generation, self.members.len());
+        out.rebalance = self.rebalance_cause.take().map(|cause| Rebalance { cause, generation, members });
         out.save = Some(ClassicSave { group: self.stored(), undo });
     }
 

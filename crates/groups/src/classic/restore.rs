@@ -2,6 +2,7 @@
 
 use super::{group::ClassicGroup, member::Member, outcome::ClassicOutcome, state::ClassicGroupState as State};
 use crate::{
+    rebalance::RebalanceReason,
     request::Protocol,
     settings::Settings,
     stored::{CLASSIC_VERSION, StoredClassicGroup, StoredClassicMember, StoredClassicProtocol, StoredClassicState},
@@ -38,7 +39,9 @@ impl ClassicGroup {
             // The limit was lowered, or the group was converted: joining again sorts it out. No request waits, so there
             // is nothing to answer or save.
             let mut out = ClassicOutcome::default();
-            group.prepare_rebalance(now, &mut out);
+            let is_too_large = group.members.len() > settings.max_size;
+            let reason = if is_too_large { RebalanceReason::GroupTooLarge } else { RebalanceReason::ProtocolChanged };
+            group.prepare_rebalance(now, reason.of_group(), &mut out);
         }
         group.recompute_wake_at();
         group

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     error::GroupError,
+    rebalance::RebalanceReason,
     reply::{JoinReply, JoinToken},
     request::JoinRequest,
     time::Millis,
@@ -39,7 +40,7 @@ impl ClassicGroup {
             // In CompletingRebalance the leader may already assign to the old id, and the new one would get nothing.
             (State::Stable | State::CompletingRebalance, _) => {
                 self.await_join(now, token, &new_id, out);
-                self.prepare_rebalance(now, out);
+                self.prepare_rebalance(now, RebalanceReason::MemberJoined.of_member(&new_id), out);
             }
             (State::PreparingRebalance | State::Empty | State::Dead, _) => {
                 self.await_join(now, token, &new_id, out);

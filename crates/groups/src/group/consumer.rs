@@ -12,6 +12,7 @@ use crate::{
     membership::{MemberChanges, Unsaved},
     outcome::{Outcome, Undo},
     owned_partition::OwnedPartition,
+    rebalance::RebalanceReason,
     stored::StoredGroup,
     time::Millis,
 };
@@ -55,9 +56,14 @@ impl Group {
         let mut group = ConsumerGroup::from_classic(id, settings, environment, classic.stored(), now)?;
         let reply = group.heartbeat(now, request)?;
         let undo = Some(Undo::Upgrade(Box::new(classic.clone())));
+        let has_members = !classic.is_empty();
         let replies = classic.close(GroupError::RebalanceInProgress);
         *self = Group::Consumer(group);
-        Ok((reply, Outcome { replies, undo, ..self.finish_consumer_event(now) }))
+        let mut outcome = Outcome { replies, undo, ..self.finish_consumer_event(now) };
+        if let Some(rebalance) = outcome.rebalance.as_mut().filter(|_| has_members) {
+            rebalance.cause = RebalanceReason::ProtocolChanged.of_member(&request.member_id);
+        }
+        Ok((reply, outcome))
     }
 
     /// ConsumerGroupDescribe; `None` if the group has another type.
@@ -91,15 +97,17 @@ impl Group {
         let Some(ConsumerOutcome { unsaved, acquired, downgrade }) = group.finish(now) else {
             return Outcome::default();
         };
-        let Unsaved { group: stored, members, journal } = unsaved;
+        let Unsaved { group: stored, members, rebalance, journal } = unsaved;
         let Some(stored_classic) = downgrade else {
             let (save, undo) = (stored.map(StoredGroup::Consumer), Some(Undo::Consumer(journal)));
-            return Outcome { replies: Vec::new(), save, members, acquired, undo };
+            return Outcome { replies: Vec::new(), save, members, acquired, rebalance, undo };
         };
         let classic = ClassicGroup::restore(group.id(), group.settings(), stored_classic.clone(), now);
         let undo = Some(Undo::Downgrade(Box::new(group.clone()), journal));
         *self = Group::Classic(classic);
         let members = MemberChanges { replace_all: true, ..MemberChanges::default() };
-        Outcome { replies: Vec::new(), save: Some(StoredGroup::Classic(stored_classic)), members, acquired, undo }
+        // The classic group reports the rebalance when its members have rejoined.
+        let save = Some(StoredGroup::Classic(stored_classic));
+        Outcome { replies: Vec::new(), save, members, acquired, rebalance: None, undo }
     }
 }

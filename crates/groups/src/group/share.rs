@@ -71,6 +71,14 @@ impl Group {
 
 /// Collects the changes of an event.
 pub(super) fn finish(group: &mut ShareGroup, now: Millis) -> Outcome {
-    let Some(Unsaved { group, members, journal }) = group.members.finish(now) else { return Outcome::default() };
-    Outcome { save: group.map(StoredGroup::Share), members, undo: Some(Undo::Share(journal)), ..Outcome::default() }
+    let Some(Unsaved { group, members, rebalance, journal }) = group.members.finish(now) else {
+        return Outcome::default();
+    };
+    Outcome {
+        save: group.map(StoredGroup::Share),
+        members,
+        rebalance,
+        undo: Some(Undo::Share(journal)),
+        ..Outcome::default()
+    }
 }

@@ -5,7 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use super::{Entry, Epochs, Member, Membership};
-use crate::{stored::StoredMembership, time::Millis};
+use crate::{
+    rebalance::{Rebalance, RebalanceCause, RebalanceReason},
+    stored::StoredMembership,
+    time::Millis,
+};
 
 /// How long after a failed write the deadlines are checked again.
 const RETRY_MS: Millis = 1_000;
@@ -37,6 +41,7 @@ pub(crate) struct Unsaved<S> {
     /// `None` if the group's row is unchanged.
     pub(crate) group: Option<StoredMembership>,
     pub(crate) members: MemberChanges,
+    pub(crate) rebalance: Option<Rebalance>,
     pub(crate) journal: Journal<S>,
 }
 
@@ -109,7 +114,39 @@ impl<S: Clone + PartialEq> Membership<S> {
             member_count: self.entries.len(),
             updated_at: now,
         });
-        Some(Unsaved { group, members, journal })
+        let rebalance = (journal.epochs.group != self.epochs.group).then(|| Rebalance {
+            cause: self.rebalance_cause(&journal, now),
+            generation: self.epochs.group,
+            members: self.entries.len(),
+        });
+        Some(Unsaved { group, members, rebalance, journal })
+    }
+
+    /// Derives from an event's changes why it raised the group epoch.
+    fn rebalance_cause(&self, journal: &Journal<S>, now: Millis) -> RebalanceCause {
+        let reasons = journal.entries.iter().filter_map(|(member_id, before)| {
+            let reason = match (before, self.get(member_id)) {
+                (None, _) => RebalanceReason::MemberJoined,
+                (Some(before), None) if before.session_deadline <= now => RebalanceReason::SessionTimeout,
+                (Some(before), None) if before.rebalance_deadline.is_some_and(|at| at <= now) => {
+                    RebalanceReason::RebalanceTimeout
+                }
+                (Some(_), None) => RebalanceReason::MemberLeft,
+                (Some(before), Some(after)) if before.member.subscription != after.subscription => {
+                    RebalanceReason::SubscriptionChanged
+                }
+                (Some(before), Some(after)) if before.member.topics_hash != after.topics_hash => {
+                    RebalanceReason::TopicsChanged
+                }
+                (Some(_), Some(_)) => return None,
+            };
+            Some((reason, member_id))
+        });
+        match reasons.min() {
+            Some((reason @ RebalanceReason::TopicsChanged, _)) => reason.of_group(),
+            Some((reason, member_id)) => reason.of_member(member_id),
+            None => RebalanceReason::AssignmentOutdated.of_group(),
+        }
     }
 
     /// Reverts an event whose write failed. The write may have been committed anyway, so the next one is a full write.
