@@ -129,25 +129,126 @@ BEGIN
     DELETE FROM __SCHEMA__.__PREFIX___kafka_epoch_start s
      WHERE NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = s.topic_id);
     UPDATE __SCHEMA__.__PREFIX___kafka_cluster SET leader_epoch = new_epoch, recovery_epoch = new_epoch WHERE only_row;
+    PERFORM __SCHEMA__.__PREFIX___kafka_skip_topic_ids();
+END
+$$;
+
+-- step: the identity of the data directory
+-- A copy of a file has another change time, and archive recovery or a promotion starts another timeline. Only a snapshot below
+-- the file system keeps both. NULL if the role or the platform does not allow the calls.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_data_files()
+RETURNS text
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN extract(epoch FROM (pg_stat_file('PG_VERSION', false)).change)::bigint
+           || ':' || left(pg_walfile_name(pg_current_wal_lsn()), 8);
+EXCEPTION WHEN OTHERS THEN
+    RETURN NULL;
+END
+$$;
+
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_save_server_identity()
+RETURNS void
+LANGUAGE sql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $$
+    DELETE FROM __SCHEMA__.__PREFIX___kafka_server_identity WHERE only_row;
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_server_identity (recovery_id, database_oid, written_by, written_at, major_version, data_files)
+    SELECT c.recovery_id, __SCHEMA__.__PREFIX___kafka_database_oid(), pg_current_xact_id()::xid, clock_timestamp(),
+           current_setting('server_version_num')::int / 10000, __SCHEMA__.__PREFIX___kafka_data_files()
+      FROM __SCHEMA__.__PREFIX___kafka_cluster c
+$$;
+
+-- Whether the server runs on the files of the last recovery; NULL if that is unknown, as after pg_upgrade.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_has_same_files()
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    files CONSTANT text := __SCHEMA__.__PREFIX___kafka_data_files();
+    saved record;
+BEGIN
+    SELECT i.*, i.xmin = i.written_by AND i.database_oid = __SCHEMA__.__PREFIX___kafka_database_oid()
+                AND i.recovery_id = c.recovery_id AS is_original
+      INTO saved FROM __SCHEMA__.__PREFIX___kafka_server_identity i, __SCHEMA__.__PREFIX___kafka_cluster c;
+    IF NOT saved.is_original THEN
+        RETURN false;
+    ELSIF files IS NULL OR saved.data_files IS NULL OR saved.major_version <> current_setting('server_version_num')::int / 10000 THEN
+        RETURN NULL;
+    END IF;
+    -- rsync replaces only the files that differ, and sets their modification times back.
+    RETURN files = saved.data_files AND NOT EXISTS (
+        SELECT FROM (SELECT pg_relation_filepath(oid) FROM pg_class
+                      WHERE relnamespace IN ('pg_catalog'::regnamespace, '__SCHEMA__'::regnamespace)
+                      UNION ALL VALUES ('pg_wal'), ('pg_xact')) f(path), pg_stat_file(f.path, true) s
+         WHERE s.change > s.modification AND s.change > saved.written_at);
+END
+$$;
+
+-- step: distinguishing a restart from a restore or failover
+-- The arguments are those of kafka_recover.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_is_restart(known_recovery_epoch int, known_leader_epoch int)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    stored      record;
+    has_marker  boolean;
+    was_stopped boolean;
+    is_recent   boolean;
+BEGIN
+    SELECT * INTO stored FROM __SCHEMA__.__PREFIX___kafka_cluster;
+    has_marker := EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_server_marker m
+                           WHERE m.recovery_id = stored.recovery_id AND m.xmin = m.written_by
+                             AND m.database_oid = __SCHEMA__.__PREFIX___kafka_database_oid());
+    -- A crash leaves the marker's file empty. Otherwise the row was restored, or an operator has deleted it.
+    IF known_recovery_epoch > stored.recovery_epoch OR known_leader_epoch > stored.leader_epoch
+       OR NOT has_marker AND pg_relation_size('__SCHEMA__.__PREFIX___kafka_server_marker') > 0 THEN
+        RETURN false;
+    END IF;
+    -- All gateways, and then PostgreSQL, were shut down cleanly.
+    was_stopped := has_marker AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_node WHERE node_id = ANY (stored.leaders));
+    -- A restored snapshot looks like an outage that began when the snapshot was taken.
+    is_recent := greatest(stored.gateway_stopped_at, (SELECT max(heartbeat_at) FROM __SCHEMA__.__PREFIX___kafka_node),
+                          (SELECT max(changed_at) FROM __SCHEMA__.__PREFIX___kafka_transaction), '-infinity')
+                 > pg_postmaster_start_time() - interval '15 minutes';
+    RETURN CASE __SCHEMA__.__PREFIX___kafka_has_same_files() WHEN true THEN was_stopped OR is_recent WHEN false THEN false
+                ELSE was_stopped AND is_recent END;
 END
 $$;
 
 -- step: transactions wait for the gateways that may have acknowledged their writes
 -- Idle producers too: the start of their current transaction may be lost. NULL in the list is a gateway that has stopped.
+-- After a restart, the gateways that are still running get a few seconds to object, and the others are not needed.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_require_confirmation()
 RETURNS void
-LANGUAGE sql VOLATILE
+LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    instances  uuid[];
+    is_restart boolean;
+BEGIN
+    SELECT array_agg(n.instance), bool_and(e.is_restart) INTO instances, is_restart
+      FROM __SCHEMA__.__PREFIX___kafka_cluster c
+      JOIN __SCHEMA__.__PREFIX___kafka_epoch e ON e.leader_epoch = c.recovery_epoch
+      LEFT JOIN LATERAL unnest(c.leaders) AS leader(node_id) ON true
+      LEFT JOIN __SCHEMA__.__PREFIX___kafka_node n USING (node_id);
     UPDATE __SCHEMA__.__PREFIX___kafka_transaction t
-       SET unconfirmed_by = gateways.instances,
-           confirm_before = CASE WHEN gateways.are_registered AND t.unconfirmed_by = '{}'
-                                 THEN clock_timestamp() + interval '15 seconds' ELSE '-infinity' END
-      FROM (SELECT array_agg(n.instance) AS instances, bool_and(n.instance IS NOT NULL) AS are_registered
-              FROM __SCHEMA__.__PREFIX___kafka_cluster c
-              LEFT JOIN LATERAL unnest(c.leaders) AS leader(node_id) ON true
-              LEFT JOIN __SCHEMA__.__PREFIX___kafka_node n USING (node_id)) gateways
-     WHERE true
+       SET (unconfirmed_by, is_presumed_intact, confirm_before) = (
+           SELECT CASE WHEN was_intact AND is_restart THEN array_remove(instances, NULL) ELSE instances END,
+                  was_intact AND is_restart,
+                  CASE WHEN was_intact AND is_restart THEN clock_timestamp() + interval '5 seconds'
+                       WHEN was_intact AND array_position(instances, NULL) IS NULL THEN clock_timestamp() + interval '15 seconds'
+                       ELSE '-infinity' END
+             FROM (SELECT t.unconfirmed_by = '{}' OR t.is_presumed_intact AND t.confirm_before > '-infinity'
+                                                     AND (is_restart OR t.confirm_before <= clock_timestamp())) earlier(was_intact))
+     WHERE true;
+END
 $$;
 
 -- step: the recovery
@@ -162,6 +263,7 @@ DECLARE
     new_id CONSTANT uuid := gen_random_uuid();
     current_epoch int := __SCHEMA__.__PREFIX___kafka_recovery_epoch();
     stored record;
+    restarted boolean;
 BEGIN
     -- A lower epoch than the caller's means a return to a former primary that has kept running.
     IF current_epoch >= coalesce(known_recovery_epoch, 0) THEN
@@ -180,7 +282,10 @@ BEGIN
 
     PERFORM __SCHEMA__.__PREFIX___kafka_check_sequences(true);
     IF stored.recovery_id IS NOT NULL OR known_recovery_epoch IS NOT NULL THEN
+        restarted := __SCHEMA__.__PREFIX___kafka_is_restart(known_recovery_epoch, known_leader_epoch);
         PERFORM __SCHEMA__.__PREFIX___kafka_start_epoch(greatest(known_leader_epoch, known_recovery_epoch));
+        UPDATE __SCHEMA__.__PREFIX___kafka_epoch SET is_restart = restarted
+         WHERE leader_epoch = (SELECT recovery_epoch FROM __SCHEMA__.__PREFIX___kafka_cluster);
         PERFORM __SCHEMA__.__PREFIX___kafka_require_confirmation();
     ELSIF (stored.leaders <> '{}' OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___topic WHERE created_at < pg_postmaster_start_time()))
           AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_node
@@ -192,11 +297,17 @@ BEGIN
     INSERT INTO __SCHEMA__.__PREFIX___kafka_server_marker (recovery_id, server_started_at, database_oid, written_by)
     VALUES (new_id, pg_postmaster_start_time(), __SCHEMA__.__PREFIX___kafka_database_oid(), pg_current_xact_id()::xid);
     UPDATE __SCHEMA__.__PREFIX___kafka_cluster SET recovery_id = new_id WHERE only_row RETURNING recovery_epoch INTO current_epoch;
+    PERFORM __SCHEMA__.__PREFIX___kafka_save_server_identity();
     RETURN current_epoch;
 END
 $$;
 
 REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_recover FROM PUBLIC;
+
+-- step: the identity of a server whose last recovery did not save it
+SELECT __SCHEMA__.__PREFIX___kafka_save_server_identity()
+ WHERE __SCHEMA__.__PREFIX___kafka_recovery_epoch() IS NOT NULL
+   AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_server_identity);
 
 -- step: lost offsets are not reused
 -- For clients without truncation detection. pgQueue producers continue from the highest row, so the gap ends in an empty row

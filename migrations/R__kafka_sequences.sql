@@ -1,6 +1,47 @@
 -- Keeps identity sequences ahead of the stored ids (storage.md D20). Logical replication and some restores copy the rows but
 -- not the sequences.
 
+-- step: advance one sequence
+-- Returns whether the sequence would have generated an id up to highest.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_check_sequence(id_sequence regclass, highest bigint, repair boolean)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE STRICT
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    is_behind boolean;
+BEGIN
+    IF highest <= pg_sequence_last_value(id_sequence) THEN
+        RETURN false;
+    END IF;
+    BEGIN
+        -- Without the lock, a second session could move the sequence back. Rolling this block back releases the lock
+        -- before the caller's transaction ends; setval is not rolled back.
+        PERFORM pg_advisory_xact_lock('pg_class'::regclass::int, id_sequence::int);
+        EXECUTE format('SELECT last_value + is_called::int <= $1 FROM %s', id_sequence) INTO is_behind USING highest;
+        IF is_behind AND repair THEN
+            PERFORM setval(id_sequence, highest);
+        END IF;
+        RAISE SQLSTATE 'PQ001';
+    EXCEPTION WHEN SQLSTATE 'PQ001' THEN
+        NULL;
+    END;
+    RETURN is_behind;
+END
+$$;
+
+-- step: the ids of lost topics are not reused
+-- pgQueue clients cache a topic's id for as long as they run. The database does not know the ids that it has lost, so the
+-- sequence continues from the clock: milliseconds since 2025.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_skip_topic_ids()
+RETURNS void
+LANGUAGE sql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT __SCHEMA__.__PREFIX___kafka_check_sequence(pg_get_serial_sequence('__SCHEMA__.__PREFIX___topic', 'id')::regclass,
+               ((extract(epoch FROM clock_timestamp()) - 1735689600) * 1000)::bigint, true)
+$$;
+
 -- step: find and advance sequences that are behind
 -- Returns the sequences that were behind. only_table: a table name without the prefix, or NULL for all tables.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_check_sequences(repair boolean, only_table text DEFAULT NULL)
@@ -14,7 +55,6 @@ DECLARE
     table_name  text;
     id_sequence regclass;
     highest     bigint;
-    is_behind   boolean;
 BEGIN
     FOREACH table_name IN ARRAY ARRAY['content_type', 'topic', 'message', 'consumer_offset', 'message_group_lease',
                                       'consumer_registration', 'kafka_outbox'] LOOP
@@ -36,20 +76,7 @@ BEGIN
         ELSE
             EXECUTE format('SELECT max(id) FROM __SCHEMA__.__PREFIX___%s', table_name) INTO highest;
         END IF;
-        CONTINUE WHEN highest IS NULL OR highest <= pg_sequence_last_value(id_sequence);
-        BEGIN
-            -- Without the lock, a second session could move the sequence back. Rolling this block back releases the lock
-            -- before the caller's transaction ends; setval is not rolled back.
-            PERFORM pg_advisory_xact_lock('pg_class'::regclass::int, id_sequence::int);
-            EXECUTE format('SELECT last_value + is_called::int <= $1 FROM %s', id_sequence) INTO is_behind USING highest;
-            IF is_behind AND repair THEN
-                PERFORM setval(id_sequence, highest);
-            END IF;
-            RAISE SQLSTATE 'PQ001';
-        EXCEPTION WHEN SQLSTATE 'PQ001' THEN
-            NULL;
-        END;
-        IF is_behind THEN
+        IF __SCHEMA__.__PREFIX___kafka_check_sequence(id_sequence, highest, repair) THEN
             RETURN NEXT id_sequence::text;
         END IF;
     END LOOP;
@@ -87,6 +114,11 @@ BEGIN
         END IF;
     ELSIF coalesce(pg_sequence_last_value(id_sequence), 0) <= 100 THEN
         PERFORM __SCHEMA__.__PREFIX___kafka_check_sequences(true, id_table);
+    END IF;
+    IF id_table = 'topic' THEN
+        -- A client may create a topic before any gateway has run the recovery.
+        PERFORM __SCHEMA__.__PREFIX___kafka_skip_topic_ids() FROM __SCHEMA__.__PREFIX___kafka_cluster
+          WHERE recovery_id IS NOT NULL AND __SCHEMA__.__PREFIX___kafka_recovery_epoch() IS NULL;
     END IF;
     RETURN NEW;
 END

@@ -60,9 +60,9 @@ statements! {
 
     /// ($1 node id, $2 instance) → a row if it was there.
     remove_node: "WITH gone AS (DELETE FROM {kafka_node} WHERE node_id = $1 AND instance = $2 RETURNING node_id), \
-          remaining AS (UPDATE {kafka_cluster} c SET leader_epoch = c.leader_epoch + 1, \
-              leaders = array_remove(c.leaders, gone.node_id) FROM gone \
-            WHERE gone.node_id = ANY (c.leaders) AND cardinality(c.leaders) > 1 RETURNING c.leader_epoch) \
+          remaining AS (UPDATE {kafka_cluster} c SET gateway_stopped_at = now(), (leader_epoch, leaders) = ( \
+              SELECT c.leader_epoch + leaves::int, CASE WHEN leaves THEN array_remove(c.leaders, gone.node_id) ELSE c.leaders END \
+              FROM (SELECT gone.node_id = ANY (c.leaders) AND cardinality(c.leaders) > 1) l(leaves)) FROM gone) \
         SELECT gone.node_id FROM gone";
 
     /// ($1 new epoch, $2 new leaders, $3 epoch and $4 leaders as seen, $5 recovery epoch): no row if somebody wrote in between.

@@ -114,9 +114,7 @@ impl Transaction {
     pub(super) fn begin(&self, expected: Option<Producer>, new_id: i64) -> Result<Transaction, TransactionError> {
         let Producer { id, epoch } = self.producer;
         let is_new = epoch < 0;
-        let known = |expected: Producer| {
-            is_new || expected.id == id || self.previous == Some(expected) && is_exhausted(expected.epoch)
-        };
+        let known = |expected: Producer| is_new || expected.id == id || self.previous == Some(expected);
         if !expected.is_none_or(known) {
             return Err(TransactionError::Fenced);
         }
@@ -129,15 +127,15 @@ impl Transaction {
             ..self.clone()
         };
         match expected {
-            Some(expected) if !is_new && expected.epoch != epoch => match self.previous {
+            Some(expected) if !is_new && expected != self.producer => match self.previous {
                 // It comes again: the answer was lost.
-                Some(previous) if previous.epoch == expected.epoch && self.state != TransactionState::Ongoing => {
+                Some(previous) if previous == expected && self.state != TransactionState::Ongoing => {
                     Ok(begun(self.producer, Some(previous)))
                 }
                 _ => Err(TransactionError::Fenced),
             },
             // The next epoch may have been given to another producer before a recovery.
-            None if self.integrity != Integrity::Intact => Ok(begun(Producer { id: new_id, epoch: 0 }, None)),
+            _ if self.integrity != Integrity::Intact => Ok(begun(Producer { id: new_id, epoch: 0 }, previous)),
             _ if is_exhausted(epoch) => Ok(begun(Producer { id: new_id, epoch: 0 }, previous)),
             _ => Ok(begun(Producer { id, epoch: epoch + 1 }, previous)),
         }
@@ -267,6 +265,19 @@ mod tests {
         assert_eq!(renewed.begin(Some(last.producer), 100).unwrap(), renewed, "a repeat");
         assert_eq!(last.ended(true, true, NEW_ID).producer, producer(NEW_ID, 0));
         assert_eq!(last.ended(true, false, NEW_ID).producer, last.producer);
+    }
+
+    #[test]
+    fn an_epoch_that_may_have_been_lost_is_not_assigned_again() {
+        for epoch in [0, 3] {
+            let restored =
+                Transaction { integrity: Integrity::Unconfirmed, ..transaction(7, epoch, TransactionState::Ongoing) };
+            assert_eq!(restored.begin(None, NEW_ID).unwrap().producer, producer(NEW_ID, 0));
+            let resumed = restored.begin(Some(restored.producer), NEW_ID).unwrap();
+            assert_eq!(resumed.producer, producer(NEW_ID, 0));
+            assert_eq!(resumed.begin(Some(restored.producer), 100).unwrap(), resumed, "a retry");
+            assert_eq!(code(resumed.check_member(producer(7, epoch + 1))), "unknown");
+        }
     }
 
     #[test]

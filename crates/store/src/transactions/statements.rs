@@ -9,7 +9,12 @@ use crate::{
 /// Fragment: what [`Transaction`](super::rules::Transaction) is read from.
 const COLUMNS: &str = "t.transactional_id, t.producer_id, t.producer_epoch, t.previous_producer_id, t.previous_epoch, t.state, \
     t.timeout_ms, floor(extract(epoch FROM t.started_at) * 1000)::bigint AS started_ms, \
-    t.unconfirmed_by = '{}' AS is_confirmed, t.confirm_before > clock_timestamp() AS may_be_confirmed";
+    {is_intact} AS is_confirmed, \
+    t.confirm_before > CASE WHEN t.is_presumed_intact THEN '-infinity' ELSE clock_timestamp() END AS may_be_confirmed";
+
+/// Fragment: the transaction `t` has lost no write in a recovery (storage.md D20).
+const IS_INTACT: &str = "(t.unconfirmed_by = '{}' \
+    OR t.is_presumed_intact AND t.confirm_before > '-infinity' AND t.confirm_before <= clock_timestamp())";
 
 /// Fragment: the same and what else `Locked` is read from.
 const LOCKED: &str = "{columns}, {kafka_recovery_epoch}() AS recovery_epoch, \
@@ -38,7 +43,7 @@ statements! {
     pub(super) struct TransactionStatements where columns = COLUMNS, locked = LOCKED, is_late = IS_LATE, batches = BATCHES, enqueued_ms = ENQUEUED_MS,
         record_columns = RECORD_COLUMNS, row_columns = ROW_COLUMNS, only_row_arrays = ONLY_ROW_ARRAYS.as_str(),
         enqueued_at = AFTER_ROW_ARRAYS.as_str(), is_checked = IS_CHECKED, shared = SHARED, is_prepared = IS_PREPARED,
-        partition_key = PARTITION_KEY;
+        partition_key = PARTITION_KEY, is_intact = IS_INTACT;
 
     /// ($1 transactional id): makes it, if there is none, for a producer that has not begun.
     ensure: "INSERT INTO {kafka_transaction} (transactional_id, producer_id, producer_epoch, state, timeout_ms) \
@@ -56,7 +61,7 @@ statements! {
     /// $8 whether its writes are intact). Its time begins when it becomes ongoing, and is told after its end, too.
     save: "UPDATE {kafka_transaction} t SET producer_id = $2, producer_epoch = $3, previous_producer_id = $4, \
           previous_epoch = $5, state = $6, timeout_ms = $7, changed_at = now(), \
-          unconfirmed_by = CASE WHEN $8 THEN '{}' ELSE t.unconfirmed_by END, confirm_before = '-infinity', \
+          unconfirmed_by = CASE WHEN $8 THEN '{}' ELSE t.unconfirmed_by END, confirm_before = '-infinity', is_presumed_intact = false, \
           started_at = CASE WHEN $6 = 'Empty' THEN NULL WHEN $6 = 'Ongoing' AND t.state <> 'Ongoing' THEN now() \
             ELSE t.started_at END \
         WHERE t.transactional_id = $1";
@@ -125,7 +130,7 @@ statements! {
           set_config('enable_hashjoin', 'off', true), set_config('enable_mergejoin', 'off', true), \
           set_config('pgqueue.ends_stay', 'on', true) \
         WHERE $4::text IS NULL OR EXISTS (SELECT FROM {kafka_transaction} t WHERE t.transactional_id = $4 AND t.producer_id = $1 \
-          AND t.producer_epoch = $5 AND t.state = 'Ongoing' AND t.unconfirmed_by = '{}')";
+          AND t.producer_epoch = $5 AND t.state = 'Ongoing' AND {is_intact})";
 
     /// ($1 producer id) → topic_name, partition_id of a partition that has fewer of the transaction's records than were written.
     incomplete_partition: "SELECT t.topic_name, p.partition_id FROM {kafka_transaction_partition} p \

@@ -55,7 +55,7 @@ static PGQUEUE_DATAHUB: Script = script!("V001__pgqueue.datahub.sql");
 pub(super) static FIRST: [&Script; 2] = [&PGQUEUE_LEAN, &PGQUEUE_DATAHUB];
 
 /// Applied once each, in this order, after the pgQueue tables are there.
-pub(super) static VERSIONED: [Script; 28] = [
+pub(super) static VERSIONED: [Script; 29] = [
     script!("V002__gateway.sql"),
     script!("V003__groups.sql"),
     script!("V004__kafka_partition_lease.sql"),
@@ -84,6 +84,7 @@ pub(super) static VERSIONED: [Script; 28] = [
     script!("V027__schema_registry.sql"),
     script!("V028__backdated_rows.sql"),
     script!("V029__origin.sql"),
+    script!("V030__restarts.sql"),
 ];
 
 /// Applied after those, again whenever their text changes.
@@ -136,7 +137,7 @@ pub(super) static REPEATABLE: [Script; 45] = [
 ];
 
 /// Of the texts of [`REPEATABLE`], raised with each change, by which gateways of two versions at one database know whose are newer.
-const REVISION: u32 = 8;
+const REVISION: u32 = 9;
 
 /// What the ledger calls a revision. Like that of a numbered script, a name that a gateway does not know is of a newer one.
 const REVISION_NAME: &str = "V_functions_";
