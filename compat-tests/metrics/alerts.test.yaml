@@ -8,6 +8,7 @@ tests:
     input_series:
       - {series: 'up{job="pgqueue-gateway", instance="a"}', values: 1x600}
       - {series: 'pgqueue_gateway_ready{job="j", instance="a"}', values: 1x600}
+      - {series: 'pgqueue_gateway_missing_schemas{job="j", instance="a"}', values: 0x600}
       # It is behind, but gets on.
       - {series: 'kafka_consumergroup_lag_seconds{job="j", instance="a", consumergroup="g", topic="t", partition="0"}', values: 100000x600}
       - {series: 'kafka_consumergroup_current_offset{job="j", instance="a", consumergroup="g", topic="t", partition="0"}', values: 0+1x600}
@@ -36,6 +37,7 @@ tests:
     input_series:
       - {series: 'up{job="pgqueue-gateway", instance="a"}', values: 0x600}
       - {series: 'pgqueue_gateway_ready{job="j", instance="a"}', values: 0x600}
+      - {series: 'pgqueue_gateway_missing_schemas{job="j", instance="a"}', values: 1x600}
       - {series: 'kafka_consumergroup_lag_seconds{job="j", instance="a", consumergroup="g", topic="t", partition="0"}', values: 0+300x600}
       # The group has moved to another gateway in between.
       - {series: 'kafka_consumergroup_current_offset{job="j", instance="a", consumergroup="g", topic="t", partition="0"}', values: 5x300}
@@ -61,6 +63,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="GatewayDown"}', value: 1}
           - {labels: '{alertname="GatewayNotReady"}', value: 1}
+          - {labels: '{alertname="SchemaMissing"}', value: 1}
           - {labels: '{alertname="ConsumerStuck"}', value: 1}
           - {labels: '{alertname="GroupHoldsRecords"}', value: 1}
           - {labels: '{alertname="TransactionBlocksConsumers"}', value: 1}

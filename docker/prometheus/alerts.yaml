@@ -26,6 +26,17 @@ groups:
             PostgreSQL is unavailable, is read-only after a failover, or rejects the gateway's credentials. The gateway
             recovers without a restart once the database is fixed.
 
+      - alert: SchemaMissing
+        expr: pgqueue_gateway_missing_schemas > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Gateway {{ $labels.instance }} receives records whose schema is not registered"
+          description: >-
+            Consumers cannot read these records. Usually a restore or failover has lost a schema whose ID a running
+            producer still uses. The gateway's log names the topic and the ID. Import the schema with that ID and
+            restart the producer. See "Restores and failovers" in docs/schema-registry.md.
+
       - alert: ConsumerStuck
         expr: >-
           max by (job, consumergroup, topic, partition) (kafka_consumergroup_lag_seconds) > 900

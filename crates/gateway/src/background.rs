@@ -23,7 +23,7 @@ pub(crate) use ready::prepare;
 const FIRST_SLOTS: Duration = Duration::from_secs(2);
 
 /// What each gateway does for itself.
-const OWN: [Periodic<Shared>; 13] = [
+const OWN: [Periodic<Shared>; 14] = [
     Periodic {
         name: "check the PostgreSQL connection",
         period: |_| Duration::from_secs(2),
@@ -97,6 +97,13 @@ const OWN: [Periodic<Shared>; 13] = [
         turn: always,
         wake: never,
         run: |shared| Box::pin(async move { shared.registry.refresh_caches().await.map(|()| Next::InTime) }),
+    },
+    Periodic {
+        name: "check the schema IDs of produced records",
+        period: |_| Duration::from_secs(1),
+        turn: always,
+        wake: never,
+        run: |shared| Box::pin(async move { shared.schema_watch.check(&shared).await.map(|()| Next::InTime) }),
     },
     Periodic {
         name: "reload the TLS certificates",

@@ -19,7 +19,10 @@ mod text;
 use std::{
     collections::BTreeMap,
     fmt,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
     time::{Instant, SystemTime, UNIX_EPOCH},
 };
 
@@ -57,6 +60,7 @@ pub(crate) const CONTENT_TYPE: &str = prometheus_text::CONTENT_TYPE;
 pub(crate) struct Metrics {
     pub(crate) requests: Arc<Requests>,
     pub(crate) registry_requests: RegistryRequests,
+    pub(crate) missing_schemas: AtomicU64,
     pub(crate) connections: Connections,
     pub(crate) clients: ClientMetrics,
     pub(crate) readings: Arc<Readings>,
@@ -71,6 +75,7 @@ struct Scrape {
     started: f64,
     requests: Arc<Requests>,
     registry_requests: Vec<(&'static str, u64)>,
+    missing_schemas: u64,
     connections: BTreeMap<String, u64>,
     clients: BTreeMap<String, ClientMetric>,
     log: LogCounts,
@@ -92,6 +97,7 @@ impl Metrics {
         Self {
             requests: Arc::new(Requests::new(apis)),
             registry_requests: RegistryRequests::default(),
+            missing_schemas: AtomicU64::new(0),
             connections: Connections::default(),
             clients: ClientMetrics::default(),
             readings: Arc::new(Readings::new(config, store.clone(), coordinator, shutdown)),
@@ -111,6 +117,7 @@ impl Metrics {
             started: self.started.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64(),
             requests: self.requests.clone(),
             registry_requests: self.registry_requests.by_class(),
+            missing_schemas: self.missing_schemas.load(Ordering::Relaxed),
             connections: self.connections.by_software(),
             clients: self.clients.told(Instant::now()),
             log: self.store.log.counts(),
@@ -177,7 +184,8 @@ impl Scrape {
         let latency = traffic.into_iter().map(|of| ([("api", of.api)], of.latency));
         text.histogram(defs::REQUEST_DURATION_SECONDS, latency)?;
         let of_registry = self.registry_requests.iter().map(|(class, count)| ([("status", *class)], *count));
-        text.counter(defs::SCHEMA_REGISTRY_REQUESTS, of_registry)
+        text.counter(defs::SCHEMA_REGISTRY_REQUESTS, of_registry)?;
+        text.gauge(defs::MISSING_SCHEMAS, [(ALONE, self.missing_schemas)])
     }
 
     fn records(&self, text: &mut Text) -> fmt::Result {

@@ -17,7 +17,9 @@ use bytes::Bytes;
 use quick_cache::{OptionsBuilder, Weighter, sync::Cache};
 use schemas::Schema;
 use serde::Serialize;
-use store::{SchemaKey, SchemaRef, SchemaVersion, StoreError, StoredSchema, Subject};
+use store::{
+    DeletionToken, NewSchema, SchemaHashes, SchemaKey, SchemaRef, SchemaVersion, StoreError, StoredSchema, Subject,
+};
 use uuid::Uuid;
 
 use crate::{
@@ -47,12 +49,20 @@ pub struct Registered {
     #[serde(flatten)]
     pub definition: Definition,
     #[serde(skip)]
+    hashes: SchemaHashes,
+    #[serde(skip)]
     json: OnceLock<Bytes>,
 }
 
 impl Registered {
-    fn from_stored(StoredSchema { key, row, .. }: StoredSchema) -> Result<Self> {
-        Ok(Self { key, guid: row.guid, definition: Definition::from_row(row)?, json: OnceLock::new() })
+    fn from_stored(StoredSchema { key, row, hashes }: StoredSchema) -> Result<Self> {
+        Ok(Self { key, guid: row.guid, definition: Definition::from_row(row)?, hashes, json: OnceLock::new() })
+    }
+
+    /// The row from which it was read.
+    pub(crate) fn to_new_schema(&self) -> Result<NewSchema> {
+        let schema = self.definition.clone().into_new_schema(&self.key.context, self.hashes, Some(self.guid))?;
+        Ok(NewSchema { created_at_us: Some(self.key.created_at_us), ..schema })
     }
 
     /// The GUID and the definition, serialized once.
@@ -96,9 +106,9 @@ impl<K, V> Weighter<K, (V, usize)> for BySize {
 }
 
 /// Each value is stored with its estimated size.
-type SizedCache<K, V> = Cache<K, (Arc<V>, usize), BySize>;
+pub(crate) type SizedCache<K, V> = Cache<K, (Arc<V>, usize), BySize>;
 
-fn sized_cache<K: Eq + Hash, V>(bytes: u64) -> SizedCache<K, V> {
+pub(crate) fn sized_cache<K: Eq + Hash, V>(bytes: u64) -> SizedCache<K, V> {
     // One shard, because an entry must fit into its shard.
     let options = OptionsBuilder::new().estimated_items_capacity(4_096).weight_capacity(bytes).shards(1).build();
     #[expect(clippy::expect_used, reason = "both required options are set")]
@@ -119,7 +129,7 @@ pub(crate) struct Caches {
 #[derive(Clone, Copy)]
 struct Reload {
     /// The deletion token and the recovery epoch.
-    state: (Option<Uuid>, i32),
+    state: (DeletionToken, i32),
     at: Instant,
 }
 
@@ -137,6 +147,10 @@ impl Caches {
 
     pub(crate) fn cached_uses(&self, schema: SchemaRef) -> Option<Arc<Uses>> {
         self.uses.get(&schema).map(|(uses, _)| uses)
+    }
+
+    pub(crate) fn cached_content(&self, key: &SchemaKey) -> Option<Arc<Registered>> {
+        self.content.get(key).map(|(registered, _)| registered)
     }
 
     pub(crate) fn generation(&self) -> u64 {
@@ -174,7 +188,7 @@ impl Caches {
 
 impl Registry {
     pub async fn content(&self, key: &SchemaKey) -> Result<Arc<Registered>> {
-        if let Some((registered, _)) = self.caches.content.get(key) {
+        if let Some(registered) = self.caches.cached_content(key) {
             return Ok(registered);
         }
         let stored = self.tables.reader().await?.queries().schema(&key.context, key.id).await?;
@@ -189,19 +203,24 @@ impl Registry {
     /// Queries the database and updates the cache.
     pub(crate) async fn load_uses(&self, schema: SchemaRef) -> std::result::Result<Arc<Uses>, StoreError> {
         let generation = self.caches.generation();
-        let versions = self.tables.reader().await?.queries().versions_of_schema(schema).await?;
+        let mut versions = self.tables.reader().await?.queries().versions_of_schema(schema).await?;
+        if versions.is_empty() && self.caches.cached_uses(schema).is_some() {
+            self.tables.detect_recovery().await?;
+            Box::pin(self.restore_lost_versions()).await?;
+            versions = self.tables.reader().await?.queries().versions_of_schema(schema).await?;
+        }
+        self.remember(&versions);
         Ok(self.caches.put_uses(schema, versions, generation))
     }
 
-    /// Applies deletions by other processes, and restores. Call it about once a second. It runs no query while the
-    /// cache is empty, and keeps the cache if a query fails.
+    /// Applies deletions by other processes, and puts back lost versions. Call it about once a second. It runs no
+    /// query while the cache is empty, and keeps the cache if a query fails.
     pub async fn refresh_caches(&self) -> std::result::Result<(), StoreError> {
         let caches = &self.caches;
-        if caches.uses.is_empty() {
+        if caches.uses.is_empty() && self.known.is_empty() {
             return Ok(());
         }
-        let epoch = self.tables.recovery_epoch();
-        let state = (self.tables.reader().await?.queries().deletion_token().await?, epoch);
+        let state = self.restore_lost_versions().await?;
         let last_reload = || caches.last_reload.lock().unwrap_or_else(PoisonError::into_inner);
         if last_reload().is_some_and(|last| last.state == state && last.at.elapsed() < RELOAD_INTERVAL) {
             return Ok(());

@@ -103,7 +103,7 @@ impl Definition {
             metadata,
             rule_set,
         };
-        Ok(NewSchema { row, hashes, targets })
+        Ok(NewSchema { row, hashes, targets, created_at_us: None })
     }
 
     pub(crate) fn targets(&self, context: &str) -> Result<Vec<(Subject, i32)>> {

@@ -108,6 +108,7 @@ impl Registry {
                 return Err(missing(reference));
             }
         }
+        self.remember(&found);
         Ok(found)
     }
 

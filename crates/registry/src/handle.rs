@@ -3,12 +3,13 @@
 use store::RegistryTables;
 use tokio::sync::Mutex;
 
-use crate::{cache::Caches, error::Result, workers::Workers};
+use crate::{cache::Caches, error::Result, restore::KnownVersions, workers::Workers};
 
 /// The schema registry of one database. Any number of processes can use the same tables.
 pub struct Registry {
     pub(crate) tables: RegistryTables,
     pub(crate) caches: Caches,
+    pub(crate) known: KnownVersions,
     pub(crate) api_workers: Workers,
     pub(crate) record_workers: Workers,
     /// By the hash of the subject. Registrations that lost a race retry one at a time.
@@ -27,6 +28,7 @@ impl Registry {
         Self {
             tables,
             caches: Caches::new(),
+            known: KnownVersions::new(),
             api_workers: Workers::for_api(),
             record_workers: Workers::for_records(),
             retry_locks: std::array::from_fn(|_| Mutex::new(())),

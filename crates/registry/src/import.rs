@@ -48,7 +48,7 @@ pub(crate) async fn import_version(
     let stored = transaction.queries().schema(&subject.context, id).await?;
     if let Some(stored) = &stored {
         let (old, new) = (&stored.row, &schema.row);
-        let has_text = stored.canonical_hash == schema.hashes.canonical
+        let has_text = stored.hashes.canonical == schema.hashes.canonical
             || (&old.schema_type, &old.text, &old.references) == (&new.schema_type, &new.text, &new.references);
         if !has_text || old.metadata != new.metadata || old.rule_set != new.rule_set {
             return conflict(format!(

@@ -22,6 +22,7 @@ mod import;
 mod lookup;
 mod records;
 mod register;
+mod restore;
 mod settings;
 mod workers;
 

@@ -84,8 +84,7 @@ impl Registry {
     }
 
     pub async fn max_id(&self, context: &str) -> Result<i32> {
-        let contexts = self.tables.reader().await?.queries().contexts().await?;
-        Ok(contexts.iter().find(|row| row.name == context).map_or(0, |row| row.last_id))
+        Ok(self.tables.reader().await?.queries().max_id(context).await?)
     }
 
     pub async fn subjects(&self, filter: &VersionFilter, page: Page) -> Result<Vec<Subject>> {
@@ -108,7 +107,9 @@ impl Registry {
     }
 
     pub async fn version(&self, subject: &Subject, id: VersionId, visibility: Visibility) -> Result<SchemaVersion> {
-        find_version(&mut self.tables.reader().await?.queries(), subject, id, visibility).await
+        let found = find_version(&mut self.tables.reader().await?.queries(), subject, id, visibility).await?;
+        self.remember([&found]);
+        Ok(found)
     }
 
     /// The latest version that has all these metadata properties.
@@ -122,6 +123,7 @@ impl Registry {
             let schema = self.content(&version.schema).await?;
             let metadata = schema.definition.metadata.as_ref();
             if properties.iter().all(|(name, value)| Metadata::property(metadata, name) == Some(value)) {
+                self.remember([&version]);
                 return Ok(version);
             }
         }
@@ -149,6 +151,7 @@ impl Registry {
             None => candidate.find_version(&matches, &Config::default(), visibility)?,
             found => found,
         };
+        self.remember(&found);
         found.ok_or_else(|| Code::SchemaNotFound.error("Schema not found"))
     }
 

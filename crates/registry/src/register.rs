@@ -80,7 +80,10 @@ impl Registry {
         let (start, mut turn) = (Instant::now(), None);
         while start.elapsed() < RETRY_TIME {
             match Box::pin(self.try_register(subject, request, normalize)).await {
-                Ok(Some(version)) => return Ok(version),
+                Ok(Some(version)) => {
+                    self.remember([&version]);
+                    return Ok(version);
+                }
                 // A version that the check needed was deleted in the meantime.
                 Err(error) if error.code() == Code::SchemaNotFound => {}
                 Ok(None) | Err(Error::Store(StoreError::Contended(_))) => {}
@@ -135,6 +138,12 @@ impl Registry {
 
         let mut connection = self.tables.writer().await?;
         let mut transaction = connection.lock().await?;
+        if self.known.needs_check(transaction.recovery_epoch()) {
+            drop(transaction);
+            drop(connection);
+            self.restore_lost_versions().await?;
+            return Ok(None);
+        }
         let targets: Vec<_> = candidate.targets.iter().map(|target| (target.subject.clone(), target.version)).collect();
         if SubjectState::read(&mut transaction.queries(), subject).await? != state
             || transaction.queries().versions_at(&targets).await? != candidate.targets

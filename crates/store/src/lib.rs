@@ -62,9 +62,9 @@ pub use queue::{
 pub use record::{PayloadCompression, STORAGE_FORMAT, Schedule, Scheduling, StorageFormat};
 pub use recovery::Recovery;
 pub use registry::{
-    ContextRow, NewSchema, NewVersion, Page, RegistryConnection, RegistryQueries, RegistryTables, RegistryTransaction,
-    SchemaHashes, SchemaKey, SchemaMatch, SchemaRef, SchemaRow, SchemaVersion, SettingRow, StoredSchema, Subject,
-    VersionFilter, Visibility,
+    ContextRow, DeletionToken, NewSchema, NewVersion, Page, RegistryConnection, RegistryQueries, RegistryTables,
+    RegistryTransaction, SchemaHashes, SchemaKey, SchemaMatch, SchemaRef, SchemaRow, SchemaVersion, SettingRow,
+    StoredSchema, Subject, VersionFilter, Visibility,
 };
 pub use replicas::{ReplicaReads, ReplicaState, ReplicaStatus, Replicas};
 pub use retention::{Abandoned, ExpiredRecords, Removed, Retention};

@@ -55,6 +55,8 @@ metrics! {
              waiting for records";
         SCHEMA_REGISTRY_REQUESTS: Counter, "pgqueue_gateway_schema_registry_requests", ["status"],
             "Completed schema registry requests, by class of HTTP status (2xx, 4xx or 5xx)";
+        MISSING_SCHEMAS: Gauge, "pgqueue_gateway_missing_schemas", [],
+            "Schema IDs in the last hour's produced records that the schema registry lacks after a restore or failover";
     }
     "Writes and reads" {
         APPEND_TRANSACTIONS: Counter, "kafka_append_transactions", [],

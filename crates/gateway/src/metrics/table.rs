@@ -62,6 +62,7 @@ mod tests {
             started: 0.0,
             requests: Arc::new(requests),
             registry_requests: vec![("2xx", 1)],
+            missing_schemas: 0,
             connections: [(name(), 1)].into(),
             clients: BTreeMap::new(),
             log: LogCounts::default(),

@@ -5,6 +5,7 @@ mod prepare;
 mod record;
 mod schema_decoder;
 mod schema_validation;
+mod schema_watch;
 mod validate;
 
 use std::sync::Arc;
@@ -19,6 +20,7 @@ use wire::{
 pub(crate) use self::{
     failure::Failure,
     record::{Data, NewRecord, Produced, produce_record, resend},
+    schema_watch::SchemaWatch,
 };
 use self::{
     prepare::{Prepared, prepare},
@@ -56,8 +58,9 @@ pub(crate) async fn append(
     };
     let supports_zstd = producer.supports_zstd;
     let check = move |batch: &ProducedBatch| check_for_topic(batch, supports_zstd, &config, now_ms());
-    let Prepared { mut batch, format, scheduling, memory } =
+    let Prepared { mut batch, format, scheduling, schemas, memory } =
         prepare(&shared.limits.budgets.batches, sent, limits, config, check).await?;
+    shared.schema_watch.record(topic, &schemas);
     if config.validates_schemas() {
         Box::pin(validate_schemas(caller, topic, &batch)).await?;
         if format == StorageFormat::Batches {

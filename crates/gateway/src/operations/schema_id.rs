@@ -6,7 +6,7 @@ use store::SchemaRef;
 use uuid::Uuid;
 use wire::batch::Record;
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Part {
     Key,
     Value,
@@ -17,6 +17,14 @@ impl Part {
         match self {
             Self::Key => "key",
             Self::Value => "value",
+        }
+    }
+
+    #[inline]
+    pub(super) fn of<'r>(self, record: &Record<'r>) -> Option<&'r [u8]> {
+        match self {
+            Self::Key => record.key,
+            Self::Value => record.value,
         }
     }
 }
@@ -44,11 +52,7 @@ impl<'r> Payload<'r> {
 /// As in Confluent's deserializers, the last ID header takes precedence over a prefix of the data.
 #[inline]
 pub(super) fn framing<'r>(record: &Record<'r>, part: Part) -> Framing<'r> {
-    let data = match part {
-        Part::Key => record.key,
-        Part::Value => record.value,
-    };
-    framing_of(data, record.headers.iter(), part)
+    framing_of(part.of(record), record.headers.iter(), part)
 }
 
 /// The same for a record's `part` and headers.

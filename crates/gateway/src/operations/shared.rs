@@ -6,6 +6,7 @@ use registry::Registry;
 use store::{Store, StoreError};
 use tokio::sync::Notify;
 
+use super::produce::SchemaWatch;
 use crate::{
     acl::{Authorizer, Resolver},
     authentication::{Authenticator, Listener},
@@ -32,6 +33,7 @@ pub(crate) struct Shared {
     pub(crate) coordinator: Arc<Coordinator>,
     pub(crate) metrics: Metrics,
     pub(crate) registry: Registry,
+    pub(crate) schema_watch: SchemaWatch,
 }
 
 /// How clients connect and authenticate.
@@ -79,6 +81,7 @@ impl Shared {
             },
             resolver: Resolver::new(store.clone()),
             registry: Registry::new(store.registry.clone()),
+            schema_watch: SchemaWatch::default(),
             readiness: Readiness::default(),
             authorizer,
             coordinator,

@@ -79,6 +79,14 @@ impl RegistryTables {
         self.recovery.known_epoch()
     }
 
+    /// Updates [`recovery_epoch`](Self::recovery_epoch) without waiting for another request to detect a recovery.
+    ///
+    /// # Errors
+    /// If the query fails.
+    pub async fn detect_recovery(&self) -> Result<(), StoreError> {
+        self.recovery.refresh(&mut self.writer().await?.connection).await.map(drop)
+    }
+
     async fn permit(&self, permits: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, StoreError> {
         let waited = timeout(self.db.config().postgres.acquire_timeout * 2, permits.clone().acquire_owned()).await;
         let permit = waited.ok().and_then(Result::ok);
@@ -128,6 +136,11 @@ impl RegistryConnection {
 }
 
 impl RegistryTransaction<'_> {
+    /// The database's recovery epoch when the lock was requested.
+    pub fn recovery_epoch(&self) -> i32 {
+        self.recovery_epoch
+    }
+
     pub fn queries(&mut self) -> RegistryQueries<'_> {
         RegistryQueries { connection: &mut self.transaction, statements: self.statements, encoding: self.encoding }
     }

@@ -1,13 +1,13 @@
 //! The registry's queries. Each fails only with the errors of its statement.
 
 use sqlx::{Row, postgres::PgRow};
-use uuid::Uuid;
 
 use super::{
     handle::RegistryQueries,
+    ids::FIRST_CLOCK_ID,
     rows::{
-        ContextRow, Page, SchemaMatch, SchemaRef, SchemaVersion, SettingRow, StoredSchema, Subject, VersionFilter,
-        Visibility,
+        ContextRow, DeletionToken, Page, SchemaMatch, SchemaRef, SchemaVersion, SettingRow, StoredSchema, Subject,
+        VersionFilter, Visibility,
     },
 };
 use crate::{database::Statement, error::StoreError};
@@ -15,10 +15,22 @@ use crate::{database::Statement, error::StoreError};
 type Rows<T> = Result<Vec<T>, StoreError>;
 
 impl RegistryQueries<'_> {
-    /// Differs from every earlier value after a deletion.
-    pub async fn deletion_token(&mut self) -> Result<Option<Uuid>, StoreError> {
+    pub async fn deletion_token(&mut self) -> Result<DeletionToken, StoreError> {
         let tokens = self.fetch(self.statements.deletion_token(), |row| Ok(row.try_get("deletion_token")?)).await?;
-        Ok(tokens.into_iter().next().flatten())
+        Ok(DeletionToken(tokens.into_iter().next().flatten()))
+    }
+
+    /// Whether a recovery has happened while the registry has schemas. With `may_be_empty`, also whether a restore or
+    /// failover may have emptied it.
+    pub async fn may_have_lost_schemas(&mut self, may_be_empty: bool) -> Result<bool, StoreError> {
+        let statement = self.statements.may_have_lost_schemas().bind(may_be_empty);
+        Ok(statement.fetch_one(&mut *self.connection).await?.try_get("may_have_lost")?)
+    }
+
+    /// The highest ID of the context; 0 if it has none.
+    pub async fn max_id(&mut self, context: &str) -> Result<i32, StoreError> {
+        let statement = self.statements.max_id().bind(context).bind(FIRST_CLOCK_ID);
+        Ok(statement.fetch_one(&mut *self.connection).await?.try_get("max_id")?)
     }
 
     /// The contexts that have ever had a schema, by name.

@@ -25,7 +25,7 @@ impl Subject {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ContextRow {
     pub name: String,
-    /// The highest ID that was assigned or imported.
+    /// The highest ID that was imported or assigned sequentially.
     pub last_id: i32,
     /// It has a version, which may be soft-deleted.
     pub is_used: bool,
@@ -34,6 +34,17 @@ pub struct ContextRow {
 impl ContextRow {
     pub(super) fn read(row: &PgRow) -> Result<Self, StoreError> {
         Ok(Self { name: row.try_get("context")?, last_id: row.try_get("last_id")?, is_used: row.try_get("is_used")? })
+    }
+}
+
+/// Differs from every earlier value after a deletion.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DeletionToken(pub(super) Option<Uuid>);
+
+impl DeletionToken {
+    /// The time of the last deletion, in milliseconds since 1970. `None` if there was none, or an older gateway made it.
+    pub fn time_ms(self) -> Option<i64> {
+        self.0.filter(|token| token.get_version_num() == 7).map(|token| (token.as_u128() >> 80) as i64)
     }
 }
 
@@ -107,7 +118,7 @@ pub struct SchemaRow {
 pub struct StoredSchema {
     pub key: SchemaKey,
     pub row: SchemaRow,
-    pub canonical_hash: Vec<u8>,
+    pub hashes: SchemaHashes,
 }
 
 impl StoredSchema {
@@ -115,7 +126,10 @@ impl StoredSchema {
         Ok(Self {
             key: SchemaKey::read(row)?,
             row: SchemaRow::read(row)?,
-            canonical_hash: row.try_get("canonical_hash")?,
+            hashes: SchemaHashes {
+                canonical: row.try_get("canonical_hash")?,
+                normalized: row.try_get("normalized_hash")?,
+            },
         })
     }
 }
@@ -145,6 +159,8 @@ pub struct NewSchema {
     pub hashes: SchemaHashes,
     /// The versions that it references.
     pub targets: Vec<(Subject, i32)>,
+    /// `None` means now.
+    pub created_at_us: Option<i64>,
 }
 
 #[derive(Debug, Clone, Copy)]

@@ -24,29 +24,43 @@ statements! {
 
     deletion_token: "SELECT deletion_token FROM {kafka_schema_context} WHERE context = '.'";
 
-    replace_deletion_token: "UPDATE {kafka_schema_context} SET deletion_token = gen_random_uuid() WHERE context = '.'";
+    /// The token is a version 7 UUID, which starts with the time in milliseconds.
+    replace_deletion_token: "UPDATE {kafka_schema_context} SET deletion_token = \
+            (lpad(to_hex(floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint), 12, '0') || '7' \
+             || right(replace(gen_random_uuid()::text, '-', ''), 19))::uuid \
+        WHERE context = '.'";
+
+    /// ($1 whether an empty registry counts) → may_have_lost.
+    may_have_lost_schemas: "SELECT CASE WHEN EXISTS (SELECT FROM {kafka_schema}) THEN EXISTS (SELECT FROM {kafka_epoch}) \
+        ELSE $1 AND EXISTS (SELECT FROM {kafka_epoch} WHERE NOT is_restart) END AS may_have_lost";
 
     /// → context, last_id, is_used.
     contexts: "SELECT c.context, c.last_id, \
             (SELECT true FROM {kafka_schema_version} v WHERE v.context = c.context LIMIT 1) IS NOT NULL AS is_used \
         FROM {kafka_schema_context} c ORDER BY c.context";
 
-    /// ($1 context, $2 recovery epoch, $3 IDs skipped after a recovery, $4 the last ID reserved for DataHub) → last_id.
-    /// Tables that the lean script did not create are DataHub's.
-    next_id: "INSERT INTO {kafka_schema_context} AS c (context, recovery_epoch, last_id) \
-        VALUES ($1, $2, 1 + CASE WHEN $1 <> '.' OR EXISTS (SELECT FROM {kafka_migration} WHERE script = 'V001__pgqueue.sql') \
-                                 THEN 0 ELSE $4 END) \
-        ON CONFLICT (context) DO UPDATE SET recovery_epoch = $2, \
-            last_id = greatest(excluded.last_id, c.last_id + 1 + CASE WHEN c.recovery_epoch <> $2 THEN $3 ELSE 0 END) \
-        RETURNING last_id";
+    /// ($1 context, $2 the last ID reserved for DataHub) → last_id, recovery_epoch, now_ms since 2025. Tables that the lean
+    /// script did not create are DataHub's.
+    id_state: "SELECT greatest(c.last_id, CASE WHEN $1 <> '.' \
+                OR EXISTS (SELECT FROM {kafka_migration} WHERE script = 'V001__pgqueue.sql') THEN 0 ELSE $2 END) AS last_id, \
+            c.recovery_epoch, floor((extract(epoch FROM clock_timestamp()) - 1735689600) * 1000)::bigint AS now_ms \
+        FROM (SELECT) one LEFT JOIN {kafka_schema_context} c ON c.context = $1";
+
+    /// ($1 context, $2 id, $3 recovery epoch)
+    assign_id: "INSERT INTO {kafka_schema_context} (context, last_id, recovery_epoch) VALUES ($1, $2, $3) \
+        ON CONFLICT (context) DO UPDATE SET last_id = $2, recovery_epoch = $3";
+
+    /// ($1 context, $2 the lowest ID that `last_id` may not cover) → max_id.
+    max_id: "SELECT coalesce(greatest((SELECT last_id FROM {kafka_schema_context} WHERE context = $1), \
+        (SELECT id FROM {kafka_schema} WHERE id >= $2 AND context = $1 ORDER BY id DESC LIMIT 1)), 0) AS max_id";
 
     /// ($1 context, $2 id, $3 recovery epoch)
     reserve_ids: "INSERT INTO {kafka_schema_context} AS c (context, last_id, recovery_epoch) VALUES ($1, $2, $3) \
         ON CONFLICT (context) DO UPDATE SET last_id = greatest(c.last_id, $2), recovery_epoch = coalesce(c.recovery_epoch, $3)";
 
-    /// ($1 context, $2 id) → `SchemaKey`, `SchemaRow` and canonical_hash.
-    schema: "SELECT {key}, s.guid, s.schema_type, s.schema, s.refs, s.metadata, s.rule_set, s.canonical_hash \
-        FROM {kafka_schema} s WHERE s.context = $1 AND s.id = $2";
+    /// ($1 context, $2 id) → `SchemaKey`, `SchemaRow` and `SchemaHashes`.
+    schema: "SELECT {key}, s.guid, s.schema_type, s.schema, s.refs, s.metadata, s.rule_set, s.canonical_hash, \
+            s.normalized_hash FROM {kafka_schema} s WHERE s.context = $1 AND s.id = $2";
 
     /// ($1 ids) → `SchemaVersion`.
     versions_of_ids: "SELECT {version} FROM unnest($1::int[]) w(id) \
@@ -105,12 +119,13 @@ statements! {
     /// ($1 context, $2 subject)
     delete_setting: "DELETE FROM {kafka_schema_setting} WHERE context = $1 AND subject = $2";
 
-    /// ($1 context, $2 id, $3 to $10 columns, $11 to $13 referenced versions)
+    /// ($1 context, $2 id, $3 to $10 columns, $11 microseconds since 1970 or null, $12 to $14 referenced versions)
     insert_schema: "WITH s AS (INSERT INTO {kafka_schema} \
-            (context, id, guid, schema_type, schema, refs, metadata, rule_set, canonical_hash, normalized_hash) \
-            VALUES ($1, $2, $3, $4, $5, $6::json, $7::json, $8::json, $9, $10) RETURNING id, context) \
+            (context, id, guid, schema_type, schema, refs, metadata, rule_set, canonical_hash, normalized_hash, created_at) \
+            VALUES ($1, $2, $3, $4, $5, $6::json, $7::json, $8::json, $9, $10, \
+                coalesce('epoch'::timestamptz + $11::bigint * interval '1 microsecond', clock_timestamp())) RETURNING id, context) \
         INSERT INTO {kafka_schema_reference} \
-        SELECT DISTINCT s.id, s.context, r.* FROM s, unnest($11::text[], $12::text[], $13::int[]) r";
+        SELECT DISTINCT s.id, s.context, r.* FROM s, unnest($12::text[], $13::text[], $14::int[]) r";
 
     /// ($1 context, $2 subject, $3 version, $4 id, $5 deleted, $6 milliseconds since 1970 or null) → `SchemaVersion`.
     insert_version: "WITH v AS (INSERT INTO {kafka_schema_version} \

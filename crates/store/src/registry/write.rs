@@ -4,29 +4,50 @@ use sqlx::Row;
 
 use super::{
     handle::RegistryTransaction,
+    ids::{FIRST_CLOCK_ID, IdState},
     rows::{NewSchema, NewVersion, SchemaVersion, SettingRow, Subject},
 };
 use crate::error::StoreError;
-
-/// A restore or failover can lose schemas whose IDs producers still have in their caches.
-const IDS_SKIPPED_AFTER_RECOVERY: i32 = 1_000;
 
 /// DataHub's built-in registry has fixed IDs, which start at 0 and grow with its releases.
 const LAST_DATAHUB_ID: i32 = 1_000;
 
 impl RegistryTransaction<'_> {
+    /// An ID that no schema of the context has had, including the schemas that a restore or failover has lost.
     pub async fn next_id(&mut self, context: &str) -> Result<i32, StoreError> {
-        let (epoch, queries) = (self.recovery_epoch, self.queries());
-        let statement = queries.statements.next_id().bind(context).bind(epoch);
-        let statement = statement.bind(IDS_SKIPPED_AFTER_RECOVERY).bind(LAST_DATAHUB_ID);
-        Ok(statement.fetch_one(queries.connection).await?.try_get("last_id")?)
+        loop {
+            let (recovery_epoch, queries) = (self.recovery_epoch, self.queries());
+            let statement = queries.statements.id_state().bind(context).bind(LAST_DATAHUB_ID);
+            let row = statement.fetch_one(&mut *queries.connection).await?;
+            let (last_id, assigned_in) = (row.try_get("last_id")?, row.try_get("recovery_epoch")?);
+            let state = IdState { last_id, assigned_in, recovery_epoch, now_ms: row.try_get("now_ms")? };
+            if let Some(id) = state.sequential() {
+                let statement = queries.statements.assign_id().bind(context).bind(id).bind(recovery_epoch);
+                statement.execute(queries.connection).await?;
+                return Ok(id);
+            }
+            if self.queries().schema(context, state.of_clock()).await?.is_none() {
+                self.raise_last_id(context, 0).await?;
+                return Ok(state.of_clock());
+            }
+        }
     }
 
-    /// Ensures that [`next_id`](Self::next_id) returns an ID above `id`. Only DataHub uses ID 0, which therefore reserves
-    /// its whole range.
+    /// Ensures that [`next_id`](Self::next_id) assigns no sequential ID up to `id`. Only DataHub uses ID 0, which therefore
+    /// reserves its whole range.
     pub async fn reserve_ids(&mut self, context: &str, id: i32) -> Result<(), StoreError> {
+        let last_id = match id {
+            0 => LAST_DATAHUB_ID,
+            // After a recovery, sequential IDs stay below this range.
+            FIRST_CLOCK_ID.. if self.recovery_epoch > 0 => 0,
+            id => id,
+        };
+        self.raise_last_id(context, last_id).await
+    }
+
+    /// Also creates the context.
+    async fn raise_last_id(&mut self, context: &str, last_id: i32) -> Result<(), StoreError> {
         let (epoch, queries) = (self.recovery_epoch, self.queries());
-        let last_id = if id == 0 { LAST_DATAHUB_ID } else { id };
         queries.statements.reserve_ids().bind(context).bind(last_id).bind(epoch).execute(queries.connection).await?;
         Ok(())
     }
@@ -42,7 +63,8 @@ impl RegistryTransaction<'_> {
             .bind(row.metadata.as_ref().map(json))
             .bind(row.rule_set.as_ref().map(json))
             .bind(schema.hashes.canonical)
-            .bind(schema.hashes.normalized);
+            .bind(schema.hashes.normalized)
+            .bind(schema.created_at_us);
         queries.bind_all(statement, &schema.targets).execute(queries.connection).await?;
         Ok(())
     }

@@ -7,6 +7,7 @@ use wire::{
     batch::{BatchError, BatchView, Compression, ProduceLimits, ProducedBatch},
 };
 
+use super::schema_watch::{SchemaUse, schema_uses};
 use crate::net::batch_memory::{BatchMemory, BatchReservation};
 
 /// Larger batches are processed on a blocking thread, so that they delay no other connection.
@@ -19,6 +20,7 @@ pub(super) struct Prepared {
     pub(super) batch: ProducedBatch,
     pub(super) format: StorageFormat,
     pub(super) scheduling: Scheduling,
+    pub(super) schemas: Vec<SchemaUse>,
     pub(super) memory: BatchReservation,
 }
 
@@ -94,6 +96,7 @@ impl Input {
         if needed > bytes {
             return Ok(Attempt::Needs(needed));
         }
+        let schemas = schema_uses(&batch);
         if format == StorageFormat::Batches {
             batch.settle(config.compression)?;
             if !config.validates_schemas() {
@@ -103,7 +106,7 @@ impl Input {
             needed += if is_compressed { batch.records.len() } else { 0 };
         }
         memory.shrink_to(needed);
-        Ok(Attempt::Done(Box::new(Prepared { batch, format, scheduling, memory })))
+        Ok(Attempt::Done(Box::new(Prepared { batch, format, scheduling, schemas, memory })))
     }
 }
 

@@ -6,18 +6,17 @@ use store::SchemaProfile;
 use testkit::{TestDatabase, TestGateway, with_registry};
 
 use super::{NO_BODY, eventually, record, start, with};
-use crate::roles::run;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cached_ids_are_served_during_an_outage_and_lost_ids_are_not_reused() {
+async fn cached_ids_are_served_during_an_outage() {
     let gateway = TestGateway::start_on(TestDatabase::on_private_server().await, with_registry).await;
     let (registry, server) = (gateway.registry(), gateway.database().server());
     registry.register("kept", &record("Kept", &[]));
-    registry.register("lost", &record("Lost", &[]));
+    registry.register("other", &record("Other", &[]));
     let kept = registry.get("/schemas/ids/1");
 
     server.stop(StopMode::Immediate).unwrap();
-    for path in ["/schemas/ids/1", "/schemas/ids/1?subject=kept", "/schemas/ids/1?subject=other"] {
+    for path in ["/schemas/ids/1", "/schemas/ids/1?subject=kept", "/schemas/ids/1?subject=unknown"] {
         assert_eq!(registry.get(path), kept, "{path}");
     }
     assert_eq!(registry.get("/schemas/ids/2")["schemaType"], "AVRO", "a registration fills the cache");
@@ -25,18 +24,9 @@ async fn cached_ids_are_served_during_an_outage_and_lost_ids_are_not_reused() {
         assert_eq!(registry.code(line, body), 50001, "{line}");
     }
 
-    // The state of a backup from before the second registration.
     server.restart().unwrap();
-    let restore = "DELETE FROM queue.metadata_queue_kafka_schema_version WHERE schema_id = 2; \
-        DELETE FROM queue.metadata_queue_kafka_schema WHERE id = 2; \
-        UPDATE queue.metadata_queue_kafka_schema_context SET last_id = 1, deletion_token = gen_random_uuid()";
-    run(&mut gateway.database().connection().await, restore).await;
-    eventually(|| registry.code("GET /schemas/ids/2", NO_BODY) == 40403);
     eventually(|| registry.code("POST /subjects/new/versions", &record("New", &[])) == 200);
-    assert_eq!(
-        [registry.register("new", &record("New", &[])), registry.register("next", &record("Next", &[]))],
-        [1002, 1003]
-    );
+    assert!(registry.register("new", &record("New", &[])) > 50_000_000, "at least the seconds since 2025");
 }
 
 #[tokio::test(flavor = "multi_thread")]
