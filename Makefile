@@ -99,7 +99,8 @@ soak: soak-loops soak-cluster soak-load ## what takes hours
 soak-loops: setup-compat $(GATEWAY) ## ends of processes, the whole matrix and random bytes, again and again
 	CHAOS_ROUNDS=500 cargo test -p pgqueue-gateway --test it -- chaos cut_off rolling_restart --include-ignored --nocapture --test-threads=1
 	SIMULATION_SEEDS=5000 cargo test --release -p groups --test it simulation
-	HISTORY_SEED=$$(date +%s) HISTORY_ROUNDS=200 compat-tests/recovery/run.sh test $(GATEWAY) test_history
+	HISTORY_SEED=$$(date +%s)0 HISTORY_ROUNDS=100 compat-tests/recovery/run.sh test $(GATEWAY) test_history
+	HISTORY_SEED=$$(date +%s)1 HISTORY_ROUNDS=100 compat-tests/recovery/run.sh test $(GATEWAY) test_history
 	CHAOS_SEED=$$(date +%s) CHAOS_ROUNDS=60 compat-tests/consumer-protocol/run.sh test $(GATEWAY)
 	CHAOS_ROUNDS=200 compat-tests/streams/run.sh killed $(GATEWAY)
 	CHAOS_ROUNDS=200 compat-tests/kafka-tools/run.sh copied $(GATEWAY)

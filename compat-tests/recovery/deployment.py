@@ -1,11 +1,14 @@
 """Gateways on a private PostgreSQL, and clients of the topic "t"."""
 
+import json
 import logging
 import os
 import subprocess
 import threading
 import time
 import unittest
+import urllib.error
+import urllib.request
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 from runner.gateway import Gateway, free_address
@@ -23,10 +26,36 @@ class Node:
 
     def __init__(self, arguments, log):
         self.binary, self.arguments, self.log = BINARY, arguments, log
-        self.addresses = (free_address(), free_address())
+        self.addresses, self.registry = (free_address(), free_address()), free_address()
+
+    def launch(self):
+        if self.log.exists():
+            with open(self.log.with_suffix(".earlier"), "ab") as earlier:
+                earlier.write(self.log.read_bytes())
+        arguments = [*self.arguments, "--schema-registry-listen", self.registry]
+        self.gateway = Gateway(self.binary, arguments, self.log, self.addresses)
+
+    def wait_until_ready(self):
+        self.gateway.__enter__()
 
     def start(self):
-        self.gateway = Gateway(self.binary, self.arguments, self.log, self.addresses).__enter__()
+        self.launch()
+        self.wait_until_ready()
+
+    def request(self, method, path, body=None):
+        """Calls the schema registry. The response has `error_code` after an error."""
+        data = None if body is None else json.dumps(body).encode()
+        request = urllib.request.Request(f"http://{self.registry}{path}", data, method=method)
+        request.add_header("Content-Type", "application/json")
+        try:
+            with urllib.request.urlopen(request, timeout=TIMEOUT) as response:
+                return json.load(response)
+        except urllib.error.HTTPError as error:
+            return json.load(error)
+
+    def metrics(self):
+        with urllib.request.urlopen(f"http://{self.addresses[1]}/metrics") as response:
+            return response.read().decode().splitlines()
 
     def stop(self):
         self.gateway.__exit__()
@@ -41,7 +70,7 @@ class Reader:
 
     def __init__(self, consumer):
         self.consumer, self.records, self.epochs, self.times, self.errors = consumer, [], [], [], []
-        self.stopping = threading.Event()
+        self.received, self.stopping = set(), threading.Event()
         self.thread = threading.Thread(target=self._poll)
         self.thread.start()
 
@@ -54,12 +83,13 @@ class Reader:
                 self.epochs.append(message.leader_epoch())
                 self.times.append(time.monotonic())
                 self.records.append((message.partition(), message.offset(), message.value().decode()))
+                self.received.add(message.value().decode())
 
     def values(self):
         return [value for _, _, value in self.records]
 
     def until(self, *values):
-        wait_for(f"the consumer to receive {values}", lambda: set(values) <= set(self.values()))
+        wait_for(f"the consumer to receive {values}", lambda: all(value in self.received for value in values))
         return self.values()
 
     def close(self):
@@ -73,16 +103,22 @@ def numbered(prefix, count):
 
 
 class Deployment(unittest.TestCase):
-    def deploy(self, *options, gateways=1, partitions=1, failover=False):
+    def deploy(self, *options, gateways=1, partitions=1, failover=False, owner=None):
         self.postgres, self.partitions = Postgres(), partitions
         self.addCleanup(self.postgres.close)
         self.url = self.postgres.failover_url if failover else self.postgres.url
+        if owner:
+            self.postgres.sql(f"CREATE ROLE {owner} LOGIN; ALTER DATABASE app OWNER TO {owner}")
+            self.url = self.url.replace("postgres@", f"{owner}@")
         arguments = ["serve", "--database-url", self.url, "--topic", f"t:{partitions}", *options]
         arguments += ["--coordinator-lease-ms", "3000", "--group-initial-rebalance-delay-ms", "0"]
         self.nodes = [
             Node([*arguments, "--node-id", str(number)], self.postgres.root / f"gateway-{number}.log")
             for number in range(1, gateways + 1)
         ]
+        self.start_nodes()
+
+    def start_nodes(self):
         for node in self.nodes:
             node.start()
             self.addCleanup(node.kill)
@@ -97,8 +133,9 @@ class Deployment(unittest.TestCase):
         for node in self.nodes:
             node.start()
 
-    def command(self, name):
-        return subprocess.run([BINARY, name, "--database-url", self.url], capture_output=True, text=True, check=False)
+    def command(self, name, url=None):
+        command = [BINARY, name, "--database-url", url or self.url]
+        return subprocess.run(command, capture_output=True, text=True, check=False)
 
     def reader(self, reset="latest"):
         """Reads from offset 0. With "latest", an offset reset shows up as skipped records."""
@@ -141,7 +178,7 @@ class Deployment(unittest.TestCase):
     def rows(self):
         return self.postgres.sql(
             "SELECT partition_id, enqueue_seq - 1, convert_from(payload, 'UTF8') FROM {}_message "
-            "WHERE priority >= 0 ORDER BY 1, 2"
+            "WHERE priority >= 0 AND topic_id = (SELECT id FROM {}_topic WHERE topic_name = 't') ORDER BY 1, 2"
         )
 
     def stored(self):

@@ -22,6 +22,8 @@ def wait_for(description, condition):
     while not condition():
         assert time.monotonic() < deadline, f"timed out waiting for {description}"
         time.sleep(0.05)
+    if (waited := time.monotonic() - deadline + TIMEOUT) > 10:
+        print(f"waited {waited:.0f} s for {description}", flush=True)
 
 
 def is_running(process):
@@ -39,38 +41,49 @@ class Postgres:
         self.root = Path(tempfile.mkdtemp(prefix="pgqueue-recovery-"))
         if USER:
             shutil.chown(self.root, USER)
+        self.bin = bin_directory()
         self.data, self.copy = self.root / "data", self.root / "copy"
         self.port, self.standby_port = free_port(), free_port()
         self.url = f"postgres://postgres@127.0.0.1:{self.port}/app"
         hosts = f"127.0.0.1:{self.port},127.0.0.1:{self.standby_port}"
         self.failover_url = f"postgres://postgres@{hosts}/app?target_session_attrs=read-write"
-        self.run("initdb", "-D", self.data, "-Upostgres", "-Atrust", "-EUTF8", "--locale=C", "-N", "--wal-segsize=1")
-        with open(self.data / "postgresql.conf", "a") as configuration:
-            configuration.write("listen_addresses = '127.0.0.1'\nunix_socket_directories = ''\nfsync = off\n")
-            configuration.write("wal_keep_size = 32MB\nshared_buffers = 32MB\nwal_writer_delay = 10s\n")
+        self._initdb(self.data)
         self.start()
         self.sql("CREATE DATABASE app", database="postgres")
+
+    def _initdb(self, directory):
+        self.run("initdb", "-D", directory, "-Upostgres", "-Atrust", "-EUTF8", "--locale=C", "-Nk", "--wal-segsize=1")
+        with open(directory / "postgresql.conf", "a") as configuration:
+            configuration.write("listen_addresses = '127.0.0.1'\nunix_socket_directories = ''\nfsync = off\n")
+            configuration.write("wal_keep_size = 32MB\nshared_buffers = 32MB\nwal_writer_delay = 10s\n")
+            configuration.write("wal_level = logical\nwal_retrieve_retry_interval = 20ms\n")
 
     def close(self):
         for directory in (self.data, self.copy):
             with contextlib.suppress(AssertionError):
                 self.run("pg_ctl", "stop", "-D", directory, "-m", "immediate")
-        shutil.rmtree(self.root)
+        if os.environ.get("KEEP_FILES"):
+            print(f"kept {self.root}")
+        else:
+            shutil.rmtree(self.root)
+
+    def spawn(self, *command):
+        environment = {"PATH": f"{self.bin}:{os.defpath}", "PGHOST": "127.0.0.1", "PGUSER": "postgres"}
+        environment["PGPORT"] = str(self.port)
+        pipe = subprocess.PIPE
+        return subprocess.Popen(command, user=USER, cwd=self.root, env=environment, stdout=pipe, stderr=pipe, text=True)
 
     def run(self, *command):
-        environment = {"PATH": f"{bin_directory()}:{os.defpath}", "PGHOST": "127.0.0.1", "PGUSER": "postgres"}
-        environment["PGPORT"] = str(self.port)
-        done = subprocess.run(
-            command, user=USER, cwd=self.root, env=environment, capture_output=True, text=True, check=False
-        )
-        assert done.returncode == 0, f"{command}: {done.stderr}"
+        process = self.spawn(*command)
+        output = process.communicate()
+        assert process.returncode == 0, f"{command}: {output}"
 
-    def connect(self, database="app"):
-        return psycopg2.connect(host="127.0.0.1", port=self.port, user="postgres", dbname=database)
+    def connect(self, database="app", port=None):
+        return psycopg2.connect(host="127.0.0.1", port=port or self.port, user="postgres", dbname=database)
 
-    def sql(self, statement, *parameters, database="app"):
+    def sql(self, statement, *parameters, database="app", port=None):
         """Runs a statement in which {} stands for the schema and prefix, and returns its rows."""
-        with contextlib.closing(self.connect(database)) as connection:
+        with contextlib.closing(self.connect(database, port)) as connection:
             connection.autocommit = True
             cursor = connection.cursor()
             cursor.execute(statement.replace("{}", "queue.metadata_queue"), parameters or None)
@@ -88,6 +101,16 @@ class Postgres:
 
     def crash(self):
         self.stop("immediate")
+        self.start()
+
+    def upgrade(self):
+        """Runs pg_upgrade and starts the new cluster at the same address."""
+        self.stop()
+        old_bin, self.bin = self.bin, Path(os.environ.get("UPGRADE_BIN", self.bin))
+        self._initdb(self.copy)
+        self.run("pg_upgrade", "--link", "-b", old_bin, "-B", self.bin, "-d", self.data, "-D", self.copy)
+        shutil.rmtree(self.data)
+        self.data, self.copy = self.copy, self.data
         self.start()
 
     def kill(self):
@@ -133,6 +156,20 @@ class Postgres:
         (self.copy / "postmaster.pid").unlink()
         return self._switch_to_copy
 
+    def repeatable(self, restore):
+        """Returns a function that can restore the latest backup any number of times."""
+        saved = self.root / "saved"
+        shutil.rmtree(saved, ignore_errors=True)
+        if self.copy.exists():
+            self.copy.rename(saved)
+
+        def restore_again():
+            if saved.exists():
+                self.run("cp", "-a", saved, self.copy)
+            restore()
+
+        return restore_again
+
     def point_in_time(self):
         self.base_backup()
         self.sql("SELECT pg_create_restore_point('target')")
@@ -161,6 +198,38 @@ class Postgres:
 
         return promote
 
+    def promotion_at_same_address(self):
+        """The address moves to the standby shortly before its promotion."""
+        self.base_backup()
+        self.run("touch", self.copy / "standby.signal")
+
+        def promote():
+            self._replace_with_copy()
+            self.run("pg_ctl", "promote", "-D", self.data)
+
+        return promote
+
+    def logical_switchover(self, migrate):
+        """A subscriber, set up as in docs/backup.md, that receives no changes from now on and later takes over the address."""
+        port = self.standby_port
+        self._initdb(self.copy)
+        self.run("pg_ctl", "start", "-D", self.copy, "-l", "log", "-o", f"-p {port}")
+        self.run("pg_dump", "--schema-only", "--create", "--no-sync", "-f", "schema.sql", "app")
+        self.run("psql", "-p", str(port), "-v", "ON_ERROR_STOP=1", "-qf", "schema.sql", "postgres")
+        self.sql("CREATE PUBLICATION everything FOR ALL TABLES WITH (publish_via_partition_root)")
+        source = f"host=127.0.0.1 port={self.port} user=postgres dbname=app"
+        self.sql(f"CREATE SUBSCRIPTION everything CONNECTION '{source}' PUBLICATION everything", port=port)
+        copying = "SELECT 1 FROM pg_subscription_rel WHERE srsubstate <> 'r'"
+        wait_for("the initial copy", lambda: not self.sql(copying, port=port))
+        self.sql("DROP SUBSCRIPTION everything", port=port)
+
+        def switch():
+            migrate(f"postgres://postgres@127.0.0.1:{port}/app")
+            self.run("pg_ctl", "stop", "-D", self.copy)
+            self._replace_with_copy()
+
+        return switch
+
     def dump(self, with_sequences=True):
         """Restored to another database of the running server, which then takes the name of the first."""
         self.run("pg_dump", "-Fc", "--no-sync", "-f", "dump", "app")
@@ -175,7 +244,7 @@ class Postgres:
 
         return restore
 
-    def logical_switchover(self):
+    def dump_without_sequences(self):
         return self.dump(with_sequences=False)
 
     def dump_in_place(self):
@@ -187,6 +256,12 @@ class Postgres:
             self.run("pg_restore", "--exit-on-error", "--single-transaction", "-d", "app", "dump")
 
         return restore
+
+    def _replace_with_copy(self):
+        self.stop("immediate")
+        shutil.rmtree(self.data)
+        self.data, self.copy = self.copy, self.data
+        self.start()
 
     def _switch_to_copy(self, options=""):
         self.stop("immediate")

@@ -1,7 +1,6 @@
 """A consumer receives every record that is written after PostgreSQL has lost the end of the log (storage.md D20)."""
 
 import contextlib
-import urllib.request
 
 from confluent_kafka import Consumer, KafkaException
 from deployment import Deployment, numbered
@@ -59,8 +58,7 @@ class Consumers(Deployment):
         self.send(NEW)
         self.assert_new_records_arrive()
         self.assertEqual(self.rows()[5], (0, 10, NEW[0]), "a surviving gateway does not reuse offsets")
-        with urllib.request.urlopen(f"http://{self.nodes[0].addresses[1]}/metrics") as response:
-            self.assertIn("pgqueue_gateway_lost_records_total 5", response.read().decode())
+        self.assertIn("pgqueue_gateway_lost_records_total 5", self.nodes[0].metrics())
 
     def test_pgqueue_continues_after_skipped_offsets(self):
         self.deploy()

@@ -28,7 +28,7 @@ class Idempotence(Deployment):
         self.assertEqual(self.stored(), list("adefg"))
 
 
-class Transactions(Deployment):
+class TransactionalDeployment(Deployment):
     def begin(self, name, values):
         producer = self.producer({"transactional.id": name, "transaction.timeout.ms": 600_000})
         producer.init_transactions(TIMEOUT)
@@ -50,6 +50,8 @@ class Transactions(Deployment):
         self.produce(values, producer)
         producer.commit_transaction(TIMEOUT)
 
+
+class Transactions(TransactionalDeployment):
     def test_a_crash_does_not_abort(self):
         self.deploy(gateways=2)
         producer = self.begin("p", "a")

@@ -32,6 +32,21 @@ class Sequences(Deployment):
         self.without_gateways(lambda: self.send(["c"]), self.postgres.restart_sequences, lambda: self.send(["d"]))
         self.assertEqual(self.reader().until("c", "d"), list("abcd"))
 
+    def test_the_id_of_a_lost_topic_is_not_reused(self):
+        """A pgQueue client that has cached the ID would write to the new topic."""
+
+        def create():
+            self.postgres.sql("SELECT {}_create_topic(%s)", f"topic-{len(ids)}")
+            ids.extend(self.postgres.sql("SELECT max(id) FROM {}_topic"))
+
+        self.deploy()
+        ids, restore = [], self.postgres.repeatable(self.postgres.base_backup())
+        create()
+        self.without_gateways(restore, create)
+        self.without_gateways(restore)
+        create()
+        self.assertEqual(len(set(ids)), 3, ids)
+
     def test_check_reports_and_migrate_repairs(self):
         self.deploy("--topic", "deleted:1")
         self.produce(numbered("record", 300))
