@@ -89,29 +89,53 @@ $$;
 
 -- step: locks and ends of partitions
 -- Returns the partitions that are now locked. Those of a deleted topic have a partition count of 0.
+--
+-- A gateway passes the last rows that it knows in the setting pgqueue.last_rows. While their backdate token is current, any
+-- later row is in the recent time partitions (storage.md D15).
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_lock_partitions(
     topic_ids bigint[], partition_ids int[], lock_keys bigint[])
 RETURNS TABLE (topic_id bigint, partition_id int, partition_count int, next_seq bigint,
     log_start_seq bigint, max_timestamp bigint, now_ms bigint)
 LANGUAGE plpgsql VOLATILE
+SET plan_cache_mode = force_generic_plan
 SET enable_seqscan = off
 SET enable_sort = off
 AS $$
 #variable_conflict use_column
 DECLARE
     is_locked CONSTANT boolean[] := __SCHEMA__.__PREFIX___kafka_try_locks(topic_ids, lock_keys);
+    known     CONSTANT jsonb := nullif(current_setting('pgqueue.last_rows', true), '');
+    recent    CONSTANT timestamptz := known->>'recent_from';
+    known_seq bigint;
+    known_at  timestamptz;
 BEGIN
     now_ms := floor(extract(epoch FROM now()) * 1000)::bigint;
     FOR i IN 1 .. cardinality(topic_ids) LOOP
         CONTINUE WHEN NOT is_locked[i];
         topic_id := topic_ids[i];
         partition_id := partition_ids[i];
-
-        SELECT coalesce((SELECT t.partition_count FROM __SCHEMA__.__PREFIX___topic t
-                          WHERE t.id = topic_ids[i] AND t.kafka_deleted_at IS NULL), 0),
-               e.next_seq, e.noted_start_seq, e.max_timestamp
-        INTO partition_count, next_seq, log_start_seq, max_timestamp
-        FROM __SCHEMA__.__PREFIX___kafka_log_end(topic_ids[i], partition_ids[i]) e;
+        partition_count := coalesce((SELECT t.partition_count FROM __SCHEMA__.__PREFIX___topic t
+                                      WHERE t.id = topic_ids[i] AND t.kafka_deleted_at IS NULL), 0);
+        known_seq := known->'rows'->(topic_id || ':' || partition_id)->>0;
+        known_at := known->'rows'->(topic_id || ':' || partition_id)->>1;
+        next_seq := NULL;
+        IF known_seq IS NOT NULL AND clock_timestamp() >= recent + interval '10 minutes' THEN
+            SELECT greatest(p.next_seq, last.enqueue_seq + 1), coalesce(p.log_start_seq, 1), last.max_timestamp
+              INTO next_seq, log_start_seq, max_timestamp
+              FROM (SELECT m.enqueue_seq, coalesce(m.kafka_max_timestamp, m.kafka_timestamp,
+                               floor(extract(epoch FROM m.enqueued_at) * 1000)::bigint) AS max_timestamp
+                      FROM __SCHEMA__.__PREFIX___message m
+                     WHERE m.topic_id = topic_ids[i] AND m.partition_id = partition_ids[i] AND m.enqueue_seq >= known_seq
+                       AND (m.enqueued_at = known_at OR m.enqueued_at >= recent)
+                     ORDER BY m.enqueue_seq DESC LIMIT 1) last
+              LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition p ON p.topic_id = topic_ids[i] AND p.partition_id = partition_ids[i]
+             WHERE __SCHEMA__.__PREFIX___kafka_backdate_token(__SCHEMA__.__PREFIX___kafka_backdate_version(
+                       '__SCHEMA__.__PREFIX___kafka_backdate_seq', NULL)) = (known->>'token')::bigint;
+        END IF;
+        IF next_seq IS NULL THEN
+            SELECT e.next_seq, e.noted_start_seq, e.max_timestamp INTO next_seq, log_start_seq, max_timestamp
+              FROM __SCHEMA__.__PREFIX___kafka_log_end(topic_ids[i], partition_ids[i]) e;
+        END IF;
         RETURN NEXT;
     END LOOP;
 END
@@ -158,6 +182,21 @@ LANGUAGE sql IMMUTABLE AS $$
     HAVING bool_and(m.trigger_version IS NOT NULL AND ($2 IS NULL OR m.table_id = ANY ($2::oid[])))
        AND has_sequence_privilege('public', $1, 'USAGE')
        AND EXISTS (SELECT FROM pg_catalog.pg_sequence s WHERE s.seqrelid = $1 AND s.seqcache = 1)
+$$;
+
+-- step: a number that changes with every backdated row
+-- It also changes with the version above and at each server start, so no restore or failover keeps it. NULL on a standby, which
+-- sees a sequence advance only in steps. STABLE lets a query skip time partitions by it before it opens them.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_backdate_token(version bigint)
+RETURNS bigint
+LANGUAGE plpgsql STABLE STRICT AS $$
+BEGIN
+    IF pg_is_in_recovery() THEN
+        RETURN NULL;
+    END IF;
+    RETURN version + coalesce(pg_sequence_last_value('__SCHEMA__.__PREFIX___kafka_backdate_seq'), 0)
+        + (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint;
+END
 $$;
 
 -- step: an assertion between pipelined statements

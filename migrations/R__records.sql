@@ -114,6 +114,9 @@ RETURNS TABLE ("offset" bigint, "timestamp" timestamptz, key bytea, value bytea,
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
 SET plan_cache_mode = force_generic_plan
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
 SET jit = off
 AS $$
 #variable_conflict use_column

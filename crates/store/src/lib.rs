@@ -18,6 +18,7 @@ mod conversion;
 mod database;
 mod error;
 mod groups;
+mod locator;
 mod log;
 mod offset;
 mod partition;

@@ -18,6 +18,7 @@ use crate::{
     database::{Database, PoolUse, Tables},
     error::StoreError,
     groups::Groups,
+    locator::Locator,
     log::{Log, LogEnd},
     offset::Offset,
     partition::PartitionKey,
@@ -73,10 +74,18 @@ impl Store {
         let db = Database::new(config)?;
         let recovery = Recovery::new(db.clone());
         let cluster = Cluster::new(db.clone(), recovery.clone());
-        let groups = Groups::new(db.clone());
+        let locator = Locator::new(db.clone());
+        let groups = Groups::new(db.clone(), locator.clone());
         let transactions = Transactions::new(db.clone(), groups.clone(), recovery.clone());
         let replicas = Replicas::new(db.clone(), recovery.clone())?;
-        let log = Log::new(db.clone(), cluster.clone(), transactions.clone(), recovery.clone(), replicas.clone());
+        let log = Log::new(
+            db.clone(),
+            cluster.clone(),
+            transactions.clone(),
+            recovery.clone(),
+            replicas.clone(),
+            locator.clone(),
+        );
         let (clear_caches, raise_leader_epoch) = (log.cache_invalidator(), cluster.epoch_listener());
         recovery.on_new_epoch(move |epoch| {
             // In this order, so that no cached record is served in the new epoch.
@@ -91,11 +100,11 @@ impl Store {
             redrive: Redrive::new(db.clone()),
             wake_ups: WakeUps::new(db.clone(), log.clone()),
             log,
-            browser: Browser::new(db.clone()),
+            browser: Browser::new(db.clone(), locator.clone()),
             groups,
             queues: Queues::new(db.clone()),
             cluster,
-            catalog: Catalog::new(db.clone(), move |topic_id| forgetful.forget_topic(topic_id)),
+            catalog: Catalog::new(db.clone(), locator, move |topic_id| forgetful.forget_topic(topic_id)),
             retention: Retention::new(db.clone(), conversion.clone()),
             registry: RegistryTables::new(db.clone(), recovery.clone()),
             recovery,

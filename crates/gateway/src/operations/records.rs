@@ -2,7 +2,7 @@
 
 mod cursor;
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use store::{
     Direction, LogEnd, Offset, PartitionKey, RecordFilter, Scan, ScanRange, ScanRequest, ScannedRecord, Topic,
@@ -156,12 +156,19 @@ pub(super) async fn log_ends(
     topic: &Topic,
     partition: Option<i32>,
 ) -> Result<Vec<(i32, LogEnd)>, Refusal> {
-    let keys = match partition {
+    let keys = partition_keys(topic, partition)?;
+    Ok(in_order(&keys, &caller.shared.store.log.look_at_ends(&keys).await?))
+}
+
+fn partition_keys(topic: &Topic, partition: Option<i32>) -> Result<Vec<PartitionKey>, Refusal> {
+    Ok(match partition {
         Some(index) => vec![partition_key(topic, index)?],
         None => (0..topic.partition_count).map(|index| PartitionKey::new(topic.id, index)).collect(),
-    };
-    let ends = caller.shared.store.log.look_at_ends(&keys).await?;
-    Ok(keys.iter().filter_map(|key| Some((key.partition_id, *ends.get(key)?))).collect())
+    })
+}
+
+fn in_order(keys: &[PartitionKey], ends: &HashMap<PartitionKey, LogEnd>) -> Vec<(i32, LogEnd)> {
+    keys.iter().filter_map(|key| Some((key.partition_id, *ends.get(key)?))).collect()
 }
 
 /// The first offset at or after `time`, or `None` if all records are older.
@@ -181,8 +188,10 @@ pub(super) async fn offset_at(
 async fn plan(caller: Caller<'_>, query: &RecordQuery<'_>) -> Result<(Arc<Topic>, Vec<ScanRange>), Refusal> {
     let topic = caller.topic(Operation::Read, query.topic).await?;
     let saved = query.cursor.map(|text| cursor::decode(&topic, text)).transpose()?;
+    let keys = partition_keys(&topic, query.partition)?;
+    let ends = caller.shared.store.log.outer_bounds(&keys).await?;
     let mut ranges = Vec::new();
-    for (partition, end) in log_ends(caller, &topic, query.partition).await? {
+    for (partition, end) in in_order(&keys, &ends) {
         let (from, until) = match (saved.as_ref().map(|saved| saved.get(&partition)), query.start) {
             (Some(Some(range)), Start::Tail) => (range.from, end.stable),
             // The partition was added after the tail began.

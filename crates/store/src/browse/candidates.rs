@@ -10,6 +10,7 @@ use super::{
     session::ScanError,
 };
 use crate::{
+    locator::TimeBounds,
     offset::{Offset, Seq},
     record::Timestamp,
 };
@@ -50,11 +51,15 @@ struct Window {
 impl Scanner<'_> {
     /// Returns a listing for each pair of a range index and a row limit. The ranges must not be empty.
     pub(super) async fn list(&mut self, wanted: &[(usize, usize)]) -> Result<Vec<Listing>, ScanError> {
-        let ranges: Vec<ScanRange> = wanted.iter().map(|(range, _)| self.ranges[*range]).collect();
-        let windows = self.locate_windows(&ranges).await?;
+        let span = (self.pace.span() / wanted.len().max(1)).max(1);
+        // Without a filter, every row is a candidate, so the row limit is reached within that many offsets.
+        let needed = |limit: usize| if self.filter.is_empty() { limit.min(span) } else { span };
+        let (ranges, bounds): (Vec<ScanRange>, Vec<TimeBounds>) =
+            wanted.iter().map(|(range, limit)| self.nearest_part(*range, needed(*limit))).unzip();
+        let windows = self.locate_windows(&ranges, &bounds, span).await?;
         let max_limit = (self.pace.rows() / wanted.len().max(1)).max(1);
         let limits: Vec<i64> = wanted.iter().map(|(_, limit)| (*limit).clamp(1, max_limit) as i64).collect();
-        let statement = self.statements.list_candidates(|statement| {
+        let statement = self.statements.list_candidates(&bounds, |statement| {
             statement
                 .bind(self.topic_id)
                 .bind(column(&ranges, |range| range.partition))
@@ -71,7 +76,9 @@ impl Scanner<'_> {
             let index = row.try_get::<i64, _>("n")? as usize - 1;
             listings[index].candidates.push_back(read_candidate(row, wanted[index].0)?);
         }
-        let mut covered_span = true;
+        let is_shortened =
+            |(part, (range, _)): (&ScanRange, &(usize, usize))| part.len() < self.ranges[*range].len().min(span as i64);
+        let mut covered_span = !ranges.iter().zip(wanted).any(is_shortened);
         for ((listing, window), limit) in listings.iter_mut().zip(&windows).zip(limits) {
             // The statement orders each window, but SQL does not promise that a join keeps this order.
             listing.candidates.make_contiguous().sort_by_key(|row| Reverse(self.direction.priority(row.seq.get())));
@@ -83,22 +90,37 @@ impl Scanner<'_> {
         Ok(listings)
     }
 
+    /// The next offsets of a range, through the time partition that completes `count` of them, and their time bounds.
+    fn nearest_part(&self, index: usize, count: usize) -> (ScanRange, TimeBounds) {
+        let (range, layout) = (self.ranges[index], &self.layouts[index]);
+        let seqs = match self.direction {
+            Direction::Forward => layout.head(range.from.seq()..range.until.seq(), count),
+            Direction::Backward => layout.tail(range.from.seq()..range.until.seq(), count),
+        };
+        (ScanRange { from: seqs.start.offset(), until: seqs.end.offset(), ..range }, layout.bounds(&seqs))
+    }
+
     /// Runs as the gateway, because a search for the next row as the role would scan every row that a policy hides.
-    async fn locate_windows(&mut self, ranges: &[ScanRange]) -> Result<Vec<Window>, ScanError> {
-        let (direction, span) = (self.direction, (self.pace.span() / ranges.len().max(1)).max(1));
+    async fn locate_windows(
+        &mut self,
+        ranges: &[ScanRange],
+        bounds: &[TimeBounds],
+        span: usize,
+    ) -> Result<Vec<Window>, ScanError> {
+        let direction = self.direction;
         let proposed_end = |range: &ScanRange| match direction {
             Direction::Forward => range.from.plus(span as i64 - 1).min(range.last()),
             Direction::Backward => range.until.plus(-(span as i64)).max(range.from),
         };
-        let statement = self
-            .statements
-            .locate_windows()
-            .bind(self.topic_id)
-            .bind(column(ranges, |range| range.partition))
-            .bind(column(ranges, |range| range.from.seq().get()))
-            .bind(column(ranges, |range| range.last().seq().get()))
-            .bind(column(ranges, |range| proposed_end(range).seq().get()))
-            .bind((span / OFFSETS_PER_EXTENSION_ROW).min(MAX_EXTENSION_ROWS) as i64);
+        let statement = self.statements.locate_windows(bounds, |statement| {
+            statement
+                .bind(self.topic_id)
+                .bind(column(ranges, |range| range.partition))
+                .bind(column(ranges, |range| range.from.seq().get()))
+                .bind(column(ranges, |range| range.last().seq().get()))
+                .bind(column(ranges, |range| proposed_end(range).seq().get()))
+                .bind((span / OFFSETS_PER_EXTENSION_ROW).min(MAX_EXTENSION_ROWS) as i64)
+        });
         let rows = self.session.query_as_gateway(statement).await?;
         let window = |(row, range): (&PgRow, &ScanRange)| {
             let end = Seq::new(row.try_get("window_end")?);

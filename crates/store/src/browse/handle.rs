@@ -12,17 +12,18 @@ use super::{
     session::{ScanError, Session},
     statements::ScanStatements,
 };
-use crate::{database::Database, error::StoreError};
+use crate::{database::Database, error::StoreError, locator::Locator, partition::PartitionKey};
 
 /// Reads and searches committed records for interactive use; cheap to clone.
 #[derive(Clone)]
 pub struct Browser {
     pub(super) db: Database,
+    locator: Locator,
 }
 
 impl Browser {
-    pub(crate) fn new(db: Database) -> Browser {
-        Browser { db }
+    pub(crate) fn new(db: Database, locator: Locator) -> Browser {
+        Browser { db, locator }
     }
 
     /// Returns the next matching records that a `read_committed` consumer would receive, and the remaining ranges, with
@@ -53,7 +54,11 @@ impl Browser {
         let mut scanner = self.scanner(request).await?;
         loop {
             scanner.session.begin(scanner.pace.statement_timeout()).await?;
-            let outcome = if request.filter.is_empty() { scanner.merge().await } else { scanner.search().await };
+            let outcome = match scanner.discard_outdated_layouts(&self.locator).await {
+                Ok(()) if request.filter.is_empty() => scanner.merge().await,
+                Ok(()) => scanner.search().await,
+                Err(error) => Err(error.into()),
+            };
             if let Err(ScanError::Store(error)) = outcome {
                 return Err(error);
             }
@@ -75,9 +80,12 @@ impl Browser {
     async fn scanner<'a>(&self, request: &'a ScanRequest<'_>) -> Result<Scanner<'a>, StoreError> {
         let mut session = Session::open(&self.db, request.role, request.timeout).await?;
         let encoding = session.encoding(&self.db).await?;
+        let key = |range: &ScanRange| PartitionKey::new(request.topic_id, range.partition);
+        let layouts = session.layouts(&self.locator, &request.ranges.iter().map(key).collect::<Vec<_>>()).await?;
         let capacity = Capacity { records: request.max_records.max(1), bytes: request.max_bytes.max(1) };
         Ok(Scanner {
             session,
+            layouts,
             statements: ScanStatements::new(self.db.tables(), request.direction, request.filter, encoding),
             pace: Pace::new(request.timeout, request.filter.contains.is_some()),
             topic_id: request.topic_id,

@@ -14,7 +14,11 @@ use super::{
     session::{ScanError, Session},
     statements::ScanStatements,
 };
-use crate::{error::StoreError, offset::Offset};
+use crate::{
+    error::StoreError,
+    locator::{Layout, Locator},
+    offset::Offset,
+};
 
 pub(super) struct Scanner<'a> {
     pub(super) session: Session<'a>,
@@ -28,10 +32,19 @@ pub(super) struct Scanner<'a> {
     pub(super) requested: &'a [ScanRange],
     /// The remainder of each requested range.
     pub(super) ranges: Vec<ScanRange>,
+    /// The layout of each range's log.
+    pub(super) layouts: Vec<Arc<Layout>>,
     pub(super) page: Page,
 }
 
 impl Scanner<'_> {
+    /// Must be the first call in a transaction. Ranges without a layout are searched in all time partitions.
+    pub(super) async fn discard_outdated_layouts(&mut self, locator: &Locator) -> Result<(), StoreError> {
+        let verifier = self.session.verifier(locator).await?;
+        self.layouts.iter_mut().filter(|layout| !verifier.accepts(layout)).for_each(|layout| *layout = Arc::default());
+        Ok(())
+    }
+
     /// The time slice does not end before the scan has made progress.
     pub(super) fn is_out_of_time(&self) -> bool {
         self.deadline.is_some_and(|deadline| Instant::now() >= deadline) && self.ranges != self.requested
@@ -59,7 +72,7 @@ impl Scanner<'_> {
         let targets = column(candidates, |row| RowTarget { range: self.ranges[row.range], offset: row.seq.offset() });
         let statement = self
             .statements
-            .load_rows()
+            .load_rows(candidates.iter().map(|row| row.enqueued_at))
             .bind(self.topic_id)
             .bind(column(&targets, |target| target.range.partition))
             .bind(column(candidates, |row| row.seq.get()))

@@ -8,7 +8,7 @@ use super::{
     session::ScanError,
 };
 
-/// Each range costs a few index lookups in every time partition, which must remain a small part of a statement.
+/// Each range costs a few index lookups in each of its time partitions, which must remain a small part of a statement.
 const RANGES_PER_TURN: usize = 32;
 
 const ROW_LIMIT_GROWTH: usize = 4;

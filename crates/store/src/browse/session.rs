@@ -1,6 +1,6 @@
 //! The read-only transaction in which a scan runs.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use sqlx::{AssertSqlSafe, Connection, PgConnection, Postgres, pool::PoolConnection, postgres::PgRow};
 use tokio::{runtime::Handle, time::timeout};
@@ -8,12 +8,14 @@ use tokio::{runtime::Handle, time::timeout};
 use crate::{
     database::{Database, Encoding, Statement, act_as, act_as_gateway},
     error::{StoreError, is_query_canceled},
+    locator::{Layout, Locator, Verifier},
+    partition::PartitionKey,
 };
 
-/// One snapshot, because rows can be converted or compacted between listing and loading them. The planner settings leave
-/// only ordered index scans, so that a plan does not depend on table statistics.
-const BEGIN: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL enable_seqscan = off; \
-    SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; SET LOCAL max_parallel_workers_per_gather = 0";
+/// One snapshot, because rows can be converted or compacted between listing and loading them.
+const BEGIN: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
+
+const LAYOUTS_PER_STATEMENT: usize = 128;
 
 pub(super) enum ScanError {
     /// A statement exceeded `statement_timeout`. The transaction has failed, but the connection is usable.
@@ -52,6 +54,24 @@ impl<'a> Session<'a> {
 
     pub(super) async fn encoding(&mut self, db: &Database) -> Result<Encoding, StoreError> {
         within(self.response_timeout, db.encoding(self.connection()?)).await?
+    }
+
+    /// Must precede the transaction.
+    pub(super) async fn layouts(
+        &mut self,
+        locator: &Locator,
+        partitions: &[PartitionKey],
+    ) -> Result<Vec<Arc<Layout>>, StoreError> {
+        let mut layouts = Vec::with_capacity(partitions.len());
+        // The timeout applies to each statement, because a topic can have thousands of partitions.
+        for chunk in partitions.chunks(LAYOUTS_PER_STATEMENT) {
+            layouts.extend(within(self.response_timeout, locator.layouts(self.connection()?, chunk)).await??);
+        }
+        Ok(layouts)
+    }
+
+    pub(super) async fn verifier(&mut self, locator: &Locator) -> Result<Verifier, StoreError> {
+        within(self.response_timeout, locator.verifier(self.connection()?)).await?
     }
 
     pub(super) async fn begin(&mut self, statement_timeout: Duration) -> Result<(), StoreError> {

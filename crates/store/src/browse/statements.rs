@@ -1,14 +1,18 @@
 //! The SQL of a scan. Its text depends on the direction and on the kinds of conditions, never on their values.
 
-use std::sync::Arc;
+use std::{
+    sync::Arc,
+    time::{SystemTime, UNIX_EPOCH},
+};
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use serde_json::{Value, json};
 
 use super::{filter::RecordFilter, range::Direction};
 use crate::{
-    database::{Encoding, Statement, Tables, fill, prepared},
-    record::{ENQUEUED_MS, FIRST_SEQ, HAS_RECORDS, RECORD_COLUMNS},
+    database::{Encoding, Statement, Tables, named, prepared},
+    locator::{BindBounds, IN_ROW_BOUNDS, TimeBounds},
+    record::{ENQUEUED_MS, FIRST_SEQ, HAS_RECORDS, RECORD_COLUMNS, Timestamp},
 };
 
 const IS_BATCH: &str = "m.kafka_flags & 16 <> 0";
@@ -33,10 +37,21 @@ const HAS_HEADERS: &str = "m.headers IS NOT NULL";
 
 const VALUE_MATCHES: &str = "(m.payload_compression <> 0 OR position($10 IN m.payload) > 0)";
 
-pub(super) struct ScanStatements {
+/// The whole days before today that count as recent.
+const RECENT_DAYS: i64 = 2;
+const DAY_MS: i64 = 24 * 60 * 60 * 1000;
+
+struct Texts {
     locate_windows: Arc<str>,
     list_candidates: Arc<str>,
     load_rows: Arc<str>,
+}
+
+pub(super) struct ScanStatements {
+    any_time: Texts,
+    /// With `recent_from` as a constant, because a plan locks every time partition in it.
+    recent: Texts,
+    recent_from: Timestamp,
     filter: SqlFilter,
 }
 
@@ -61,32 +76,51 @@ impl ScanStatements {
             ("first_seq", FIRST_SEQ),
             ("has_records", HAS_RECORDS),
             ("record_columns", RECORD_COLUMNS),
+            ("in_row_bounds", IN_ROW_BOUNDS),
         ];
-        let text = |sql| fill(sql, tables, &fragments).into();
-        ScanStatements {
-            locate_windows: text(include_str!("locate_windows.sql")),
-            list_candidates: text(include_str!("list_candidates.sql")),
-            load_rows: text(include_str!("load_rows.sql")),
-            filter,
-        }
+        let texts = |since: Timestamp| {
+            let since = since.to_sql();
+            let fragments = [&fragments[..], &[("since", since.as_str())]].concat();
+            let text = |name, sql| named(sql, module_path!(), name, tables, &fragments);
+            Texts {
+                locate_windows: text("locate_windows", include_str!("locate_windows.sql")),
+                list_candidates: text("list_candidates", include_str!("list_candidates.sql")),
+                load_rows: text("load_rows", include_str!("load_rows.sql")),
+            }
+        };
+        let now_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as i64;
+        let recent_from = Timestamp::end_of_millisecond((now_ms / DAY_MS - RECENT_DAYS) * DAY_MS - 1);
+        ScanStatements { any_time: texts(Timestamp::MIN), recent: texts(recent_from), recent_from, filter }
     }
 
-    pub(super) fn locate_windows<'q>(&self) -> Statement<'q> {
-        prepared(&self.locate_windows)
+    /// `bind_ranges` binds the parameters that precede the bounds.
+    pub(super) fn locate_windows<'q>(
+        &self,
+        bounds: &[TimeBounds],
+        bind_ranges: impl FnOnce(Statement<'q>) -> Statement<'q>,
+    ) -> Statement<'q> {
+        let texts = self.texts(bounds.iter().map(TimeBounds::earliest));
+        bind_ranges(prepared(&texts.locate_windows)).bind_row_bounds(bounds)
     }
 
     /// `bind_windows` binds the parameters that precede those of the filter.
     pub(super) fn list_candidates<'q>(
         &self,
+        bounds: &[TimeBounds],
         bind_windows: impl FnOnce(Statement<'q>) -> Statement<'q>,
     ) -> Statement<'q> {
         let SqlFilter { key_text, key, header_patterns, header_name, contains, .. } = &self.filter;
-        let statement = bind_windows(prepared(&self.list_candidates));
-        statement.bind(key_text).bind(key).bind(header_patterns).bind(header_name).bind(contains)
+        let statement = bind_windows(prepared(&self.texts(bounds.iter().map(TimeBounds::earliest)).list_candidates));
+        let statement = statement.bind(key_text).bind(key).bind(header_patterns).bind(header_name).bind(contains);
+        statement.bind_row_bounds(bounds)
     }
 
-    pub(super) fn load_rows<'q>(&self) -> Statement<'q> {
-        prepared(&self.load_rows)
+    pub(super) fn load_rows<'q>(&self, times: impl Iterator<Item = Timestamp>) -> Statement<'q> {
+        prepared(&self.texts(times).load_rows)
+    }
+
+    fn texts(&self, mut times: impl Iterator<Item = Timestamp>) -> &Texts {
+        if times.all(|time| time >= self.recent_from) { &self.recent } else { &self.any_time }
     }
 }
 

@@ -1,4 +1,8 @@
-use crate::{database::statements, record::HAS_RECORDS};
+use crate::{
+    database::statements,
+    locator::{FIRST_RECORD_AT, IN_ROW_BOUNDS, LOGS, NEWEST_ROWS},
+    record::HAS_RECORDS,
+};
 
 /// Fragment: what `Topic::read` reads. The age limit is the configured one, even while `cleanup.policy` suspends it.
 const COLUMNS: &str = "id, topic_name, kafka_topic_id, partition_count, \
@@ -9,7 +13,8 @@ const COLUMNS: &str = "id, topic_name, kafka_topic_id, partition_count, \
 
 statements! {
     /// Of the topic table.
-    pub(super) struct TopicStatements where columns = COLUMNS, has_records = HAS_RECORDS;
+    pub(super) struct TopicStatements where columns = COLUMNS, has_records = HAS_RECORDS, logs = LOGS,
+        newest_rows = NEWEST_ROWS, first_record_at = FIRST_RECORD_AT, in_row_bounds = IN_ROW_BOUNDS;
 
     /// ($1 names, $2 Kafka's topic ids) → the topics.
     topics: "SELECT {columns} FROM {topic} \
@@ -50,8 +55,12 @@ statements! {
     colliding_topic: "SELECT topic_name FROM {topic} \
         WHERE replace(topic_name, '.', '_') = replace($1, '.', '_') AND topic_name <> $1 LIMIT 1";
 
-    /// → topic_name, partition_count, retention_max_age_seconds, written, records, payload_bytes, oldest_seconds,
-    /// consumer_groups of each topic, by name.
+    /// ($1 topic ids, or null for all) → id, partition_count.
+    partition_counts: "SELECT id, partition_count FROM {topic} WHERE $1::bigint[] IS NULL AND kafka_deleted_at IS NULL \
+        UNION ALL SELECT id, partition_count FROM {topic} WHERE id = ANY ($1) AND kafka_deleted_at IS NULL";
+
+    /// (the logs, $12 their topic ids) → topic_name, partition_count, retention_max_age_seconds, written, records,
+    /// payload_bytes, oldest_seconds, consumer_groups of each topic, by name.
     topic_sizes: include_str!("topic_sizes.sql");
 
     /// ($1 name) → id, its row locked. The lock is of the kind that a foreign key of message does not

@@ -3,7 +3,7 @@ use std::time::Duration;
 use sqlx::{Row, postgres::PgRow};
 
 use super::handle::Catalog;
-use crate::{database::original, error::StoreError};
+use crate::{database::original, error::StoreError, partition::PartitionKey};
 
 /// What a topic holds, and who reads it.
 #[derive(Debug, Clone, PartialEq)]
@@ -58,7 +58,14 @@ impl Catalog {
     /// As every statement.
     pub async fn sizes_of(&self, ids: Option<&[i64]>) -> Result<Vec<TopicSize>, StoreError> {
         let mut connection = self.db.acquire_for_reads().await?;
-        let rows = self.statements.topic_sizes().bind(ids).fetch_all(&mut *connection).await?;
+        let (mut topic_ids, mut partitions) = (Vec::new(), Vec::new());
+        for row in self.statements.partition_counts().bind(ids).fetch_all(&mut *connection).await? {
+            let (id, partition_count): (i64, i32) = (row.try_get("id")?, row.try_get("partition_count")?);
+            topic_ids.push(id);
+            partitions.extend((0..partition_count).map(|index| PartitionKey::new(id, index)));
+        }
+        let statement = self.locator.bind_logs(&mut connection, self.statements.topic_sizes(), &partitions).await?;
+        let rows = statement.bind(topic_ids).fetch_all(&mut *connection).await?;
         rows.iter().map(TopicSize::read).collect()
     }
 }

@@ -29,5 +29,5 @@ pub(crate) use replica_pool::{ReplicaPermit, ReplicaPool, ReplicaSnapshot};
 pub(crate) use role::{act_as, act_as_gateway};
 #[cfg(test)]
 pub(crate) use statements::token;
-pub(crate) use statements::{Statement, fill, prepared, statements};
+pub(crate) use statements::{Statement, named, prepared, statements};
 pub use tables::Tables;

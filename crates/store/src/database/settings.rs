@@ -16,6 +16,12 @@ const FIXED: &[(&str, &str)] = &[
     ("enable_indexscan", "on"),
     ("enable_nestloop", "on"),
     ("enable_partition_pruning", "on"),
+    // Statistics cannot describe logs of very different sizes, and a cached plan outlives the empty table that it was
+    // created for. With these, rows are read in index order whatever the statistics are (storage.md D5).
+    ("enable_seqscan", "off"),
+    ("enable_bitmapscan", "off"),
+    ("enable_sort", "off"),
+    ("max_parallel_workers_per_gather", "0"),
     // These change the meaning of the gateway's SQL or the text that it reads back.
     ("standard_conforming_strings", "on"),
     ("array_nulls", "on"),

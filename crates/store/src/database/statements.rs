@@ -25,7 +25,10 @@ pub(crate) type Statement<'q> = Query<'q, Postgres, PgArguments>;
 /// ```
 ///
 /// A `{token}` is a name of [`Tables`] or a fragment that is named after `where`; fragments may have
-/// tokens too. What is in braces and neither of both fails a test that the macro makes.
+/// tokens too. What is in braces and neither of both fails a test that the macro makes. In a fragment, `$+1` is the
+/// first parameter after the statement's own.
+///
+/// Each text ends with a comment that names the statement, for `pg_stat_statements` and the server log.
 macro_rules! statements {
     (
         $(#[$meta:meta])* $vis:vis struct $statements:ident $(where $($fragment:ident = $text:expr),+)?;
@@ -39,8 +42,15 @@ macro_rules! statements {
 
         impl $statements {
             $vis fn new(tables: &$crate::database::Tables) -> Self {
-                let fragments: &[(&str, &str)] = &[$($((stringify!($fragment), $text)),+)?];
-                Self { $($name: $crate::database::fill($sql, tables, fragments).into(),)+ }
+                Self::with_fragments(tables, &[])
+            }
+
+            /// `overrides` replace the fragments with the same names.
+            $vis fn with_fragments(tables: &$crate::database::Tables, overrides: &[(&str, &str)]) -> Self {
+                let declared: &[(&str, &str)] = &[$($((stringify!($fragment), $text)),+)?];
+                let fragments = [overrides, declared].concat();
+                let text = |sql, name| $crate::database::named(sql, module_path!(), name, tables, &fragments);
+                Self { $($name: text($sql, stringify!($name)),)+ }
             }
 
             $($(#[$doc])* $vis fn $name<'q>(&self) -> $crate::database::Statement<'q> {
@@ -69,8 +79,20 @@ pub(crate) fn prepared<'q>(sql: &Arc<str>) -> Statement<'q> {
     sqlx::query(AssertSqlSafe(Arc::clone(sql)))
 }
 
+/// The final text of the statement `name` of `module`.
+pub(crate) fn named(sql: &str, module: &str, name: &str, tables: &Tables, fragments: &[(&str, &str)]) -> Arc<str> {
+    format!("{}\n/* {module}::{name} */", number_parameters(&fill(sql, tables, fragments))).into()
+}
+
+/// Replaces each `$+n` by the nth parameter after the highest that `sql` has.
+fn number_parameters(sql: &str) -> String {
+    let number = |text: &str| text.split(|c: char| !c.is_ascii_digit()).next()?.parse::<u32>().ok();
+    let highest = sql.split('$').skip(1).filter_map(number).max().unwrap_or(0);
+    (1..10).fold(sql.to_owned(), |sql, n| sql.replace(&format!("$+{n}"), &format!("${}", highest + n)))
+}
+
 /// Puts in fragments and names of tables for the tokens of `sql`. A token that is neither stays.
-pub(crate) fn fill(sql: &str, tables: &Tables, fragments: &[(&str, &str)]) -> String {
+fn fill(sql: &str, tables: &Tables, fragments: &[(&str, &str)]) -> String {
     let mut filled = String::with_capacity(sql.len() * 2);
     let mut rest = sql;
     while let Some(name) = token(rest) {
@@ -110,5 +132,12 @@ mod tests {
              FROM \"q\".mq_message, {nothing}"
         );
         assert_eq!(token(&filled), Some("nothing"));
+    }
+
+    #[test]
+    fn the_parameters_of_a_fragment_follow_those_of_the_statement() {
+        let tables = Tables::new("q", "mq").unwrap();
+        let text = named("SELECT $2, {pair}, $10", "store::log", "read", &tables, &[("pair", "$+1, $+2")]);
+        assert_eq!(&*text, "SELECT $2, $11, $12, $10\n/* store::log::read */");
     }
 }

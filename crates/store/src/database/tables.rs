@@ -103,6 +103,7 @@ tables! {
     kafka_try_locks,
     kafka_skipped_partitions,
     kafka_backdate_version,
+    kafka_backdate_token,
     kafka_message_tables,
     kafka_require,
     kafka_wait_for_lock,
@@ -116,8 +117,6 @@ tables! {
     kafka_log_end,
     /// Function: (topic id, partition id) → the seq of the first record of an open transaction.
     kafka_first_open,
-    /// Function: (topic id, partition id) → how many records that log has.
-    kafka_log_records,
     /// Function: (topic name, partition, first offset, row limit) → the records, for users.
     records,
     /// Function: (table) → nothing; names what tells its rows apart.
@@ -126,6 +125,8 @@ tables! {
     kafka_topic_defaults,
     /// Function: () → the time partitions of message and their bounds.
     kafka_time_partitions,
+    /// Function: () → the same bounds, and those of the gaps that a default partition fills.
+    kafka_time_ranges,
     /// Function: () → how many offsets of pgQueue's workers it has moved.
     kafka_advance_workers,
     /// Function: (now, where to go on) → where to go on, how many; writes ends of logs to the ledger.

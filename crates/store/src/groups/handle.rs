@@ -1,12 +1,16 @@
 use std::sync::Arc;
 
 use super::statements::Statements;
-use crate::database::{Database, Encoding};
+use crate::{
+    database::{Database, Encoding},
+    locator::Locator,
+};
 
 /// Committed offsets, stored groups, leases and registrations; cheap to clone.
 #[derive(Clone)]
 pub struct Groups {
     pub(super) db: Database,
+    pub(super) locator: Locator,
     pub(super) statements: Arc<Statements>,
 }
 
@@ -21,8 +25,8 @@ impl Groups {
         Encoding::Unicode.stored(group_id).len() <= Self::LONGEST_ID
     }
 
-    pub(crate) fn new(db: Database) -> Groups {
+    pub(crate) fn new(db: Database, locator: Locator) -> Groups {
         let statements = Arc::new(Statements::new(db.tables()));
-        Groups { db, statements }
+        Groups { db, locator, statements }
     }
 }

@@ -24,7 +24,7 @@ CROSS JOIN LATERAL (
         -- After 2147483647 comes 0.
         ((m.kafka_base_sequence::bigint + m.kafka_batch_records - 1) & 2147483647)::int AS last_sequence
     FROM {message} m
-    WHERE m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.kafka_producer_id = p.id
+    WHERE m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.kafka_producer_id BETWEEN p.id AND p.id
         AND m.enqueued_at > now() - interval '1 day'
-    ORDER BY m.enqueue_seq DESC LIMIT 1) last
+    ORDER BY m.kafka_producer_id DESC, m.enqueue_seq DESC LIMIT 1) last
 ORDER BY p.topic_id, p.partition_id, p.id

@@ -2,13 +2,14 @@
 
 use std::collections::HashMap;
 
-use sqlx::{PgConnection, Row, postgres::PgRow};
+use sqlx::{PgConnection, Row};
 
 use crate::{
     error::StoreError,
+    locator::{LogBounds, StartCheck},
     log::{Log, LogEnd, Subscription},
     offset::{Offset, Seq},
-    partition::{BindPartitions, PartitionKey},
+    partition::PartitionKey,
 };
 
 impl Log {
@@ -21,13 +22,35 @@ impl Log {
     /// # Errors
     /// [`StoreError`] as Postgres answers.
     pub async fn ends(&self, partitions: &[PartitionKey]) -> Result<HashMap<PartitionKey, LogEnd>, StoreError> {
+        self.observe_ends(partitions, StartCheck::Exact).await
+    }
+
+    /// The same without opening old time partitions, for callers that wait for new records.
+    pub(super) async fn poll_ends(&self, partitions: &[PartitionKey]) -> Result<(), StoreError> {
+        self.observe_ends(partitions, StartCheck::Cached).await.map(drop)
+    }
+
+    async fn observe_ends(
+        &self,
+        partitions: &[PartitionKey],
+        check: StartCheck,
+    ) -> Result<HashMap<PartitionKey, LogEnd>, StoreError> {
+        if partitions.is_empty() {
+            return Ok(HashMap::new());
+        }
         let told_in = self.recovery.known_epoch();
         // Before the statement, so that its snapshot has all of them.
         let told: Vec<Option<LogEnd>> = partitions.iter().map(|key| self.state.waiters.end(*key)).collect();
         let mut connection = self.db.acquire_for_reads().await?;
-        let statement = |_| self.state.statements.verified_log_ends().bind_partitions(partitions);
-        let (recovery_epoch, rows) = self.recovery.query(&mut connection, statement).await?;
-        let mut found = Self::read_ends(&rows)?;
+        let mut search = self.locator.search_ends(partitions, check);
+        let (recovery_epoch, rows) = self.recovery.query(&mut connection, |_| search.statement(true)).await?;
+        search.read(&rows)?;
+        while !search.is_done() {
+            // If this detects another recovery, `acknowledge` rejects the first epoch.
+            let (_, rows) = self.recovery.query(&mut connection, |_| search.statement(true)).await?;
+            search.read(&rows)?;
+        }
+        let mut found = log_ends(search.found);
         for (partition, told) in partitions.iter().zip(told) {
             if let (Some(told), Some(end)) = (told, found.get_mut(partition))
                 && told.high > end.high
@@ -53,20 +76,16 @@ impl Log {
     /// [`StoreError`] as Postgres answers.
     pub async fn look_at_ends(&self, partitions: &[PartitionKey]) -> Result<HashMap<PartitionKey, LogEnd>, StoreError> {
         let mut connection = self.db.acquire_for_reads().await?;
-        Self::read_ends(
-            &self.state.statements.log_ends().bind_partitions(partitions).fetch_all(&mut *connection).await?,
-        )
+        Ok(log_ends(self.locator.ends(&mut connection, partitions, StartCheck::Exact).await?))
     }
 
-    fn read_ends(rows: &[PgRow]) -> Result<HashMap<PartitionKey, LogEnd>, StoreError> {
-        rows.iter()
-            .map(|row| {
-                let seq = |name: &str| Ok::<Seq, StoreError>(Seq::new(row.try_get(name)?));
-                let partition = PartitionKey::read(row)?;
-                let (start, stable) = (seq("log_start_seq")?.offset(), seq("stable_seq")?.offset());
-                Ok((partition, LogEnd { start, stable, high: seq("next_seq")?.offset() }))
-            })
-            .collect()
+    /// Like [`Log::look_at_ends`], but opens no old time partition. A start may precede records that SQL has deleted.
+    ///
+    /// # Errors
+    /// If a query fails.
+    pub async fn outer_bounds(&self, partitions: &[PartitionKey]) -> Result<HashMap<PartitionKey, LogEnd>, StoreError> {
+        let mut connection = self.db.acquire_for_reads().await?;
+        Ok(log_ends(self.locator.ends(&mut connection, partitions, StartCheck::Cached).await?))
     }
 
     /// Notes in the ledger that the next row has the seq `expected`, though the rows say `found`: rows that
@@ -104,10 +123,7 @@ impl Log {
         let (watched, others): (Vec<PartitionKey>, Vec<PartitionKey>) =
             partitions.iter().partition(|partition| self.state.waiters.is_watched(**partition));
         others.iter().for_each(|partition| self.state.waiters.outdate(*partition));
-        if !watched.is_empty() {
-            self.ends(&watched).await?;
-        }
-        Ok(())
+        self.poll_ends(&watched).await
     }
 
     /// The starts of logs have moved: readers that wait are told, here and at other gateways.
@@ -162,4 +178,10 @@ impl Log {
     pub fn subscribe(&self) -> Subscription {
         Subscription::new(self.state.waiters.clone())
     }
+}
+
+fn log_ends(found: HashMap<PartitionKey, LogBounds>) -> HashMap<PartitionKey, LogEnd> {
+    let end =
+        |log: LogBounds| LogEnd { start: log.start.offset(), stable: log.stable.offset(), high: log.next.offset() };
+    found.into_iter().map(|(key, log)| (key, end(log))).collect()
 }

@@ -9,12 +9,15 @@ use super::{
     append::{Batcher, RecentEnds},
     counters::{Counters, LogCounts},
     pending_hints::PendingHints,
-    read::{ReadAhead, ReadStatements, SeqRanges},
+    read::{ReadAhead, ReadStatements, TimePartitionStatements},
     statements::LogStatements,
     tail::TailCache,
     waiters::Waiters,
 };
-use crate::{cluster::Cluster, database::Database, recovery::Recovery, replicas::Replicas, transactions::Transactions};
+use crate::{
+    cluster::Cluster, database::Database, locator::Locator, recovery::Recovery, replicas::Replicas,
+    transactions::Transactions,
+};
 
 /// Appends and reads of all partitions; cheap to clone.
 #[derive(Clone)]
@@ -24,15 +27,16 @@ pub struct Log {
     pub(super) transactions: Transactions,
     pub(super) recovery: Recovery,
     pub(super) replicas: Replicas,
+    pub(super) locator: Locator,
     pub(super) state: Arc<State>,
 }
 
 /// What is remembered of the logs; Postgres is the truth.
 pub(super) struct State {
     pub(super) statements: LogStatements,
-    /// Of all time partitions.
+    /// For any time bounds.
     pub(super) read_statements: ReadStatements,
-    pub(super) seq_ranges: SeqRanges,
+    pub(super) time_partition_statements: TimePartitionStatements,
     pub(super) recent_ends: RecentEnds,
     pub(super) batcher: Arc<Batcher>,
     pub(super) waiters: Arc<Waiters>,
@@ -57,11 +61,12 @@ impl Log {
         transactions: Transactions,
         recovery: Recovery,
         replicas: Replicas,
+        locator: Locator,
     ) -> Log {
         let state = State {
             statements: LogStatements::new(db.tables()),
             read_statements: ReadStatements::new(db.tables()),
-            seq_ranges: SeqRanges::default(),
+            time_partition_statements: TimePartitionStatements::default(),
             recent_ends: RecentEnds::new(db.tables()),
             batcher: Arc::default(),
             waiters: Arc::default(),
@@ -74,7 +79,7 @@ impl Log {
             insert_count: watch::Sender::new(0),
             lock_limit: OnceLock::new(),
         };
-        Log { db, cluster, transactions, recovery, replicas, state: Arc::new(state) }
+        Log { db, cluster, transactions, recovery, replicas, locator, state: Arc::new(state) }
     }
 
     /// What was done since the start, and what waits now. Costs nothing.
@@ -93,7 +98,6 @@ impl Log {
         move || {
             state.tail.clear();
             state.ahead.clear();
-            state.seq_ranges.clear();
             state.waiters.clear_ends();
         }
     }
@@ -105,6 +109,5 @@ impl Log {
         self.state.waiters.forget_topic(topic_id);
         self.state.tail.forget_topic(topic_id);
         self.state.ahead.forget_topic(topic_id);
-        self.state.seq_ranges.forget_topic(topic_id);
     }
 }

@@ -200,7 +200,7 @@ impl Log {
         let is_watched = |partition: &PartitionKey| self.state.waiters.is_watched(*partition);
         let watched: Vec<PartitionKey> = hint.appended.iter().copied().filter(is_watched).collect();
         if !watched.is_empty()
-            && let Err(error) = self.ends(&watched).await
+            && let Err(error) = self.poll_ends(&watched).await
         {
             tracing::debug!(%error, "cannot refresh log end offsets after a notification; retrying at the next poll");
         }

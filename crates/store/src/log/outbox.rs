@@ -4,7 +4,12 @@ use std::time::{Duration, Instant};
 
 use sqlx::Row;
 
-use crate::{error::StoreError, log::Log, partition::PartitionKey};
+use crate::{
+    error::StoreError,
+    locator::StartCheck,
+    log::Log,
+    partition::{BindPartitions, PartitionKey},
+};
 
 /// Between two looks while something is sent.
 const TICK: Duration = Duration::from_millis(10);
@@ -48,17 +53,23 @@ impl Log {
             return Ok(waiting);
         }
         // Restores a log end that fell because a time partition was emptied or dropped (storage.md D3).
-        let served: Vec<PartitionKey> =
-            waiting.into_iter().filter(|key| self.state.waiters.end(*key).is_some()).collect();
-        if !served.is_empty() {
-            self.ends(&served).await?;
-        }
+        let (served, others): (Vec<PartitionKey>, Vec<PartitionKey>) =
+            waiting.iter().partition(|key| self.state.waiters.end(**key).is_some());
+        self.poll_ends(&served).await?;
         let mut connection = self.db.acquire_for_coordination().await?;
+        // With the last rows known, the append need not search the old time partitions while it holds the locks.
+        self.locator.ends(&mut connection, &others, StartCheck::Cached).await?;
+        let (horizon, last_rows) = self.locator.last_rows(&waiting);
         let (mut appended, mut refused) = (Vec::new(), None);
         let recovery_epoch = self.recovery.epoch(&mut connection).await?;
-        for row in
-            self.state.statements.empty_outbox().bind(RECORDS).bind(recovery_epoch).fetch_all(&mut *connection).await?
-        {
+        let statement = self.state.statements.empty_outbox().bind(RECORDS).bind(recovery_epoch);
+        let statement = statement
+            .bind_partitions(last_rows.iter().map(|(key, ..)| key))
+            .bind(last_rows.iter().map(|(_, seq, _)| seq.get()).collect::<Vec<_>>())
+            .bind(last_rows.iter().map(|(.., enqueued_at)| *enqueued_at).collect::<Vec<_>>())
+            .bind(horizon.map(|horizon| horizon.token))
+            .bind(horizon.map(|horizon| horizon.recent_from));
+        for row in statement.fetch_all(&mut *connection).await? {
             let partition = PartitionKey::read(&row)?;
             match row.try_get::<Option<String>, _>("refusal")? {
                 None => appended.push(partition),

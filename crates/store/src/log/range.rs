@@ -27,7 +27,8 @@ pub struct ReadLimit {
 pub(super) struct Range {
     pub(super) records: Bytes,
     /// `None`: there are none. Before the one that was asked for where that is within a batch. A replica read
-    /// reports the requested offset if it has verified that a gap follows it.
+    /// reports the requested offset if it has verified that a gap follows it. A read also reports `None` if it found a gap
+    /// between two of its statements, which retention may have caused.
     pub(super) first_offset: Option<Offset>,
     /// After the last record; 0 if there is none.
     pub(super) next_offset: Offset,

@@ -2,11 +2,7 @@ use std::collections::HashMap;
 
 use sqlx::Row;
 
-use crate::{
-    error::StoreError,
-    log::Log,
-    partition::{BindPartitions, PartitionKey},
-};
+use crate::{error::StoreError, log::Log, partition::PartitionKey};
 
 /// Partitions that one statement looks at.
 const CHUNK: usize = 1_000;
@@ -20,7 +16,8 @@ impl Log {
         let mut connection = self.db.acquire_for_reads().await?;
         let mut sizes = HashMap::with_capacity(partitions.len());
         for chunk in partitions.chunks(CHUNK) {
-            let rows = self.state.statements.sizes().bind_partitions(chunk).fetch_all(&mut *connection).await?;
+            let statement = self.locator.bind_logs(&mut connection, self.state.statements.sizes(), chunk).await?;
+            let rows = statement.fetch_all(&mut *connection).await?;
             for row in rows {
                 let partition = PartitionKey::read(&row)?;
                 sizes.insert(partition, row.try_get("bytes")?);

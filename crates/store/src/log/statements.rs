@@ -2,24 +2,17 @@
 
 use crate::{
     database::statements,
+    locator::{IN_ROW_BOUNDS, LOGS, NEWEST_ROWS},
     partition::PARTITION_KEY,
     record::{ENQUEUED_MS, FIRST_SEQ, HAS_RECORDS, ONLY_ROW_ARRAYS, ROW_COLUMNS},
 };
-
-const LOG_ENDS: &str = "SELECT k.topic_id, k.partition_id, e.log_start_seq, e.next_seq, \
-      greatest(coalesce({kafka_first_open}(k.topic_id, k.partition_id), e.next_seq), e.log_start_seq) AS stable_seq \
-    FROM unnest($1::bigint[], $2::int[]) AS k(topic_id, partition_id) \
-    CROSS JOIN LATERAL {kafka_log_end}(k.topic_id, k.partition_id) e";
-
-/// Fragment: keeps a plan that was cached for a small or empty time partition from reading the whole log after it has grown.
-const INDEX_SETTINGS: &str = "set_config('enable_seqscan', 'off', true), set_config('enable_sort', 'off', true)";
 
 statements! {
     /// Of appends and ends, and what reads need beside [`ReadStatements`](super::read::ReadStatements).
     pub(super) struct LogStatements where enqueued_ms = ENQUEUED_MS, first_seq = FIRST_SEQ,
         has_records = HAS_RECORDS, row_columns = ROW_COLUMNS,
-        only_row_arrays = ONLY_ROW_ARRAYS.as_str(), log_ends = LOG_ENDS, partition_key = PARTITION_KEY,
-        index_settings = INDEX_SETTINGS;
+        only_row_arrays = ONLY_ROW_ARRAYS.as_str(), partition_key = PARTITION_KEY, in_row_bounds = IN_ROW_BOUNDS,
+        logs = LOGS, newest_rows = NEWEST_ROWS;
 
     /// ($1 lock key): waits for a moment until it is free, and holds it then.
     wait_for_lock: "SELECT {kafka_wait_for_lock}($1)";
@@ -28,11 +21,8 @@ statements! {
     limit_lock_wait: "SELECT {kafka_limit_lock_wait}()";
 
     /// ($1 topic ids, $2 lock keys): takes the locks that are free, and leaves the result for
-    /// [`RecentEnds`](super::append::RecentEnds). Includes `prefer_indexes`.
-    try_locks: "SELECT WHERE num_nulls(set_config('pgqueue.is_locked', {kafka_try_locks}($1, $2)::text, true), {index_settings}) < 0";
-
-    /// Applies to the next statement of `RecentEnds`.
-    prefer_indexes: "SELECT WHERE num_nulls({index_settings}) < 0";
+    /// [`RecentEnds`](super::append::RecentEnds).
+    try_locks: "SELECT WHERE set_config('pgqueue.is_locked', {kafka_try_locks}($1, $2)::text, true) IS NULL";
 
     /// (the rows): inserts the rows whose partitions are not skipped.
     insert_predicted_rows: "INSERT INTO {message} ({row_columns}) SELECT r.* FROM {only_row_arrays} \
@@ -64,12 +54,13 @@ statements! {
 
     /// ($1 topic, $2 partition, $3 producer, $4 limit) → the last batches of a producer within a day, newest first: after that it may begin
     /// anywhere (Kafka: `producer.id.expiration.ms`), and of its last ones compaction may have left older ones.
+    /// Unlike an equality, a range with an order can use only the producer index, whatever the statistics.
     producer_batches: "SELECT m.enqueue_seq AS last_seq, m.kafka_producer_epoch AS epoch, \
           m.kafka_base_sequence AS base_sequence, m.kafka_batch_records AS records, {enqueued_ms} AS append_time \
         FROM {message} m \
-        WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.kafka_producer_id = $3 \
+        WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.kafka_producer_id BETWEEN $3 AND $3 \
           AND m.enqueued_at > now() - interval '1 day' \
-        ORDER BY m.enqueue_seq DESC LIMIT $4";
+        ORDER BY m.kafka_producer_id DESC, m.enqueue_seq DESC LIMIT $4";
 
     /// ($1 topic, $2 partition, $3 offset) → later_offsets: from there to the log end; has_deleted: one of them has no record,
     /// other than by compaction; was_recovered: a recovery found the log at or beyond that offset.
@@ -79,48 +70,31 @@ statements! {
     /// of producers that have written within a day.
     active_producers: include_str!("active_producers.sql");
 
-    /// ($1 topic ids, $2 partition ids) → topic_id, partition_id, bytes.
+    /// (the logs) → topic_id, partition_id, bytes.
     sizes: include_str!("sizes.sql");
 
     /// → has_triggers: some of the database's owner may change what is inserted. tgtype: 1 for each row, 2 before, 4 insert.
     has_triggers: "SELECT EXISTS (SELECT FROM pg_trigger \
           WHERE tgrelid = '{message}'::regclass AND NOT tgisinternal AND tgtype & 7 = 7 AND tgenabled <> 'D') AS has_triggers";
 
-    /// ($1 how many records, about; $2 recovery epoch) → topic_id, partition_id where records of committed transactions of SQL were appended, or
-    /// not, with the refusal.
-    empty_outbox: "SELECT topic_id, partition_id, refusal FROM {kafka_empty_outbox}($1) WHERE {kafka_recovery_epoch}() = $2";
+    /// ($1 how many records, about; $2 recovery epoch; $3 topic ids, $4 partition ids, $5 seqs and $6 times of known last
+    /// rows; $7 token and $8 start of their horizon) → topic_id, partition_id where records of committed transactions of SQL
+    /// were appended, or not, with the refusal. `kafka_lock_partitions` reads the known rows from the setting.
+    empty_outbox: "SELECT topic_id, partition_id, refusal FROM {kafka_empty_outbox}((SELECT $1 \
+          WHERE set_config('pgqueue.last_rows', jsonb_build_object('token', $7::bigint, 'recent_from', $8::timestamptz, 'rows', \
+            (SELECT jsonb_object_agg({partition_key}, jsonb_build_array(seq, enqueued_at)) \
+              FROM unnest($3::bigint[], $4::int[], $5::bigint[], $6::timestamptz[]) AS k(topic_id, partition_id, seq, enqueued_at)) \
+            )::text, true) IS NOT NULL)) \
+        WHERE {kafka_recovery_epoch}() = $2";
 
     /// → topic_id, partition_id of the partitions with committed records in the outbox. Commit markers appear as topic 0.
     outbox_partitions: "SELECT DISTINCT topic_id, partition_id FROM {kafka_outbox_commit}";
 
-    /// ($1 topic ids, $2 partition ids) → topic_id, partition_id, log_start_seq, next_seq, stable_seq: that of the first record of
-    /// an open transaction.
-    log_ends: "{log_ends}";
-
-    /// The same with recovery_epoch, which only a gateway's role may read.
-    verified_log_ends: "SELECT e.*, (SELECT {kafka_recovery_epoch}()) AS recovery_epoch FROM ({log_ends}) e";
-
-    /// ($1 topic, $2 partition) → bounds, a condition that says where a time partition begins and ends, and
-    /// first_seq in it, of each that has rows of the log.
-    seq_ranges: "SELECT format('enqueued_at >= %L AND enqueued_at < %L', p.lower_at, p.upper_at) AS bounds, \
-          first.seq AS first_seq \
-        FROM {kafka_time_partitions}() p \
-        CROSS JOIN LATERAL (SELECT m.enqueue_seq AS seq FROM {message} m \
-          WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueued_at >= p.lower_at AND m.enqueued_at < p.upper_at \
-          ORDER BY m.enqueue_seq LIMIT 1) first \
-        ORDER BY first.seq";
-
     /// ($1 topic, $2 partition, $3 first seq) → the row with the largest timestamp, the first of them. Reads all of them.
-    largest_timestamp: "SELECT {first_seq} AS first_seq, m.enqueue_seq, coalesce(m.kafka_timestamp, {enqueued_ms}) AS timestamp FROM {message} m \
+    largest_timestamp: "SELECT {first_seq} AS first_seq, m.enqueue_seq, coalesce(m.kafka_timestamp, {enqueued_ms}) AS timestamp, \
+          coalesce(m.kafka_max_timestamp, m.kafka_timestamp, {enqueued_ms}) AS running_max FROM {message} m \
         WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq >= $3 AND {has_records} \
         ORDER BY timestamp DESC, m.enqueue_seq LIMIT 1";
-
-    /// ($1 topic, $2 partition, $3 seq, $4 timestamp) → seq and timestamp of the first row at or
-    /// after the seq with that timestamp or a later one.
-    first_with_timestamp: "SELECT {first_seq} AS first_seq, m.enqueue_seq, coalesce(m.kafka_timestamp, {enqueued_ms}) AS timestamp \
-        FROM {message} m WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq >= $3 \
-          AND coalesce(m.kafka_timestamp, {enqueued_ms}) >= $4 AND {has_records} \
-        ORDER BY m.enqueue_seq LIMIT 1";
 
     /// → last_id: the last `message.id` that was drawn; xmin: transactions below have ended; is_read_only.
     inserts: "SELECT s.last_value + s.is_called::int AS last_id, \

@@ -167,7 +167,7 @@ impl Log {
         }
         let asked = if look == Look::No { begun } else { waiters.watched() };
         for chunk in asked.chunks(CHUNK) {
-            self.ends(chunk).await?;
+            self.poll_ends(chunk).await?;
         }
         Ok(())
     }

@@ -2,9 +2,13 @@
 //!
 //! No partition is locked for it: the records have had their seqs since they came.
 
+use std::sync::Arc;
+
 use sqlx::{Connection, PgConnection, Row as _, postgres::PgRow};
 
-use super::{committed_batch::CommittedBatch, handle::Transactions, rules::Producer};
+use super::{
+    batch_statements::BatchStatements, committed_batch::CommittedBatch, handle::Transactions, rules::Producer,
+};
 use crate::{
     database::{Bind, Bound, CopySink, Encoding, PipelinedTransaction, Results, Ticket, act_as, act_as_gateway},
     error::StoreError,
@@ -30,14 +34,18 @@ impl End<'_> {
 
 /// The queued statements of an end's first round trip.
 pub(super) struct Preparing {
+    statements: Arc<BatchStatements>,
     locked: Ticket,
-    /// For a commit: the incomplete partition and the first batches.
-    records: Option<(Ticket, Ticket)>,
+    /// For a commit that searches all time partitions.
+    incomplete: Option<Ticket>,
+    /// For a commit: the first batches.
+    batches: Option<Ticket>,
     offsets: Ticket,
 }
 
 /// Their results.
 pub(super) struct Prepared {
+    statements: Arc<BatchStatements>,
     batches: Vec<PgRow>,
     offsets: Vec<PgRow>,
 }
@@ -48,33 +56,45 @@ impl Preparing {
         if results.rows(self.locked).is_empty() {
             return Ok(None);
         }
-        if let Some(row) = self.records.and_then(|(incomplete, _)| results.rows(incomplete).first()) {
+        if let Some(row) = self.incomplete.and_then(|incomplete| results.rows(incomplete).first()) {
             let (topic, partition): (String, i32) = (row.try_get("topic_name")?, row.try_get("partition_id")?);
             return Err(StoreError::Refused(format!(
                 "records of the transaction were deleted from {topic}-{partition} before its commit"
             )));
         }
-        let batches = self.records.map(|(_, batches)| results.take(batches)).unwrap_or_default();
-        Ok(Some(Prepared { batches, offsets: results.take(self.offsets) }))
+        let batches = self.batches.map(|batches| results.take(batches)).unwrap_or_default();
+        Ok(Some(Prepared { statements: self.statements, batches, offsets: results.take(self.offsets) }))
     }
 }
 
 impl Transactions {
     /// Queues the first half of an end, after the statement that locks the transactional ID. With `unchecked_id`, the
     /// caller has not seen that statement's result yet, and these take effect only if the producer can end its transaction.
+    /// They also have no effect if the transaction needs rows outside the recent time partitions.
     pub(super) fn prepare(
         &self,
         transaction: &mut PipelinedTransaction<'_>,
         end: &End<'_>,
         unchecked_id: Option<&str>,
     ) -> Preparing {
-        let (statements, producer) = (&self.statements, end.producer);
+        self.prepare_with(self.batch_searches.recent(self.db.tables()), transaction, end, unchecked_id)
+    }
+
+    fn prepare_with(
+        &self,
+        statements: Arc<BatchStatements>,
+        transaction: &mut PipelinedTransaction<'_>,
+        end: &End<'_>,
+        unchecked_id: Option<&str>,
+    ) -> Preparing {
+        let (producer, searches_all) = (end.producer, Arc::ptr_eq(&statements, &self.batch_searches.all));
         let lock_timeout_ms = i64::try_from(self.db.config().postgres.lock_timeout.as_millis()).unwrap_or(0);
         let prepare = Bound::new(statements.prepare_end()).bind(producer.id).bind(end.commits).bind(lock_timeout_ms);
         let locked = transaction.push(prepare.bind(unchecked_id).bind(producer.epoch));
         let mut push = |statement| transaction.push(Bound::new(statement).bind(producer.id));
-        let records = end.commits.then(|| (push(statements.incomplete_partition()), push(statements.take_batches())));
-        Preparing { locked, records, offsets: push(statements.kept_offsets()) }
+        let incomplete = (end.commits && searches_all).then(|| push(statements.incomplete_partition()));
+        let batches = end.commits.then(|| push(statements.take_batches()));
+        Preparing { locked, incomplete, batches, offsets: push(self.statements.kept_offsets()), statements }
     }
 
     /// Ends the transaction, runs `save` and commits. Returns the partitions that the producer has written to.
@@ -82,21 +102,25 @@ impl Transactions {
         &self,
         mut transaction: PipelinedTransaction<'_>,
         end: &End<'_>,
-        prepared: Option<Prepared>,
+        mut prepared: Option<Prepared>,
         save: Bound,
     ) -> Result<Vec<PartitionKey>, StoreError> {
-        let prepared = match prepared {
-            Some(prepared) => Some(prepared),
-            None => self.prepare(&mut transaction, end, None).read(&mut transaction.flush().await?)?,
-        };
-        let Prepared { batches, offsets } =
+        // The caller of a commit has already tried the recent time partitions.
+        if prepared.is_none() && !end.commits {
+            prepared = self.prepare(&mut transaction, end, None).read(&mut transaction.flush().await?)?;
+        }
+        if prepared.is_none() {
+            let preparing = self.prepare_with(Arc::clone(&self.batch_searches.all), &mut transaction, end, None);
+            prepared = preparing.read(&mut transaction.flush().await?)?;
+        }
+        let Prepared { statements, batches, offsets } =
             prepared.ok_or_else(|| StoreError::Internal("the transaction's rows were not locked".to_owned()))?;
         let mut rows = RowMaker::new(self.db.config().append.payload_compression, end.encoding);
-        let last_batches = self.write_earlier_batches(&mut transaction, end, batches, &mut rows).await?;
+        let last_batches = self.write_earlier_batches(&mut transaction, &statements, end, batches, &mut rows).await?;
         let sink = (!last_batches.is_empty()).then(|| transaction.push_copy(self.statements.copy_rows()));
         let of_producer = |statement| Bound::new(statement).bind(end.producer.id);
         if !end.commits {
-            transaction.push(of_producer(self.statements.mark_aborted()));
+            transaction.push(of_producer(statements.mark_aborted()));
             transaction.push(of_producer(self.statements.note_aborted()));
         }
         self.settle_offsets(transaction.queued(), &offsets, end)?;
@@ -112,6 +136,7 @@ impl Transactions {
     async fn write_earlier_batches(
         &self,
         transaction: &mut PipelinedTransaction<'_>,
+        statements: &BatchStatements,
         end: &End<'_>,
         mut batches: Vec<PgRow>,
         rows: &mut RowMaker,
@@ -127,7 +152,7 @@ impl Transactions {
             if are_last {
                 break;
             }
-            let next = transaction.push(Bound::new(self.statements.take_batches()).bind(end.producer.id));
+            let next = transaction.push(Bound::new(statements.take_batches()).bind(end.producer.id));
             let (results, copied) = tokio::join!(transaction.flush(), self.copy(sink, &batches, rows));
             copied?;
             batches = results?.take(next);

@@ -7,6 +7,7 @@ use sqlx::{Row, postgres::PgRow};
 use tokio::sync::{OwnedMutexGuard, Semaphore};
 
 use super::{
+    batch_statements::BatchSearches,
     end::End,
     rules::{Ending, Integrity, Producer, Transaction, TransactionError, TransactionState},
     statements::TransactionStatements,
@@ -31,6 +32,7 @@ pub struct Transactions {
     /// Of those who begin or end one transactional id, in line before they take such a place.
     lines: Arc<Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>>,
     pub(super) statements: Arc<TransactionStatements>,
+    pub(super) batch_searches: Arc<BatchSearches>,
 }
 
 /// What became of a producer.
@@ -95,7 +97,8 @@ impl Transactions {
     pub(crate) fn new(db: Database, groups: Groups, recovery: Recovery) -> Transactions {
         let statements = Arc::new(TransactionStatements::new(db.tables()));
         let ends = Arc::new(Semaphore::new((db.config().postgres.db_max_connections as usize / 4).max(1)));
-        Transactions { db, groups, recovery, ends, lines: Arc::default(), statements }
+        let batch_searches = Arc::new(BatchSearches::new(db.tables()));
+        Transactions { db, groups, recovery, ends, lines: Arc::default(), statements, batch_searches }
     }
 
     /// Waits until nobody else of this gateway begins or ends this transactional id. Their connections would all wait for the

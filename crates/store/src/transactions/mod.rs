@@ -3,6 +3,7 @@
 //! All of it is in the database, and each step is one transaction of Postgres that holds the row of the transactional id. So
 //! any gateway takes any step, whichever took the one before.
 
+mod batch_statements;
 mod committed_batch;
 mod end;
 mod handle;

@@ -3,7 +3,7 @@
 use crate::{
     database::statements,
     partition::PARTITION_KEY,
-    record::{AFTER_ROW_ARRAYS, ENQUEUED_MS, ONLY_ROW_ARRAYS, RECORD_COLUMNS, ROW_COLUMNS},
+    record::{AFTER_ROW_ARRAYS, ONLY_ROW_ARRAYS, ROW_COLUMNS},
 };
 
 /// Fragment: what [`Transaction`](super::rules::Transaction) is read from.
@@ -13,7 +13,7 @@ const COLUMNS: &str = "t.transactional_id, t.producer_id, t.producer_epoch, t.pr
     t.confirm_before > CASE WHEN t.is_presumed_intact THEN '-infinity' ELSE clock_timestamp() END AS may_be_confirmed";
 
 /// Fragment: the transaction `t` has lost no write in a recovery (storage.md D20).
-const IS_INTACT: &str = "(t.unconfirmed_by = '{}' \
+pub(super) const IS_INTACT: &str = "(t.unconfirmed_by = '{}' \
     OR t.is_presumed_intact AND t.confirm_before > '-infinity' AND t.confirm_before <= clock_timestamp())";
 
 /// Fragment: the same and what else `Locked` is read from.
@@ -21,10 +21,6 @@ const LOCKED: &str = "{columns}, {kafka_recovery_epoch}() AS recovery_epoch, \
     (extract(epoch FROM t.changed_at) * 1000000)::bigint AS changed_us, (extract(epoch FROM now()) * 1000000)::bigint AS now_us";
 
 const IS_LATE: &str = "t.state = 'Ongoing' AND t.started_at + t.timeout_ms * interval '1 millisecond' < now()";
-
-/// Fragment: a partition of the transaction of producer $1 joined with its rows there, which are whole record batches.
-const BATCHES: &str = "m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.kafka_producer_id = p.producer_id \
-    AND m.enqueue_seq BETWEEN p.first_seq AND p.last_seq AND m.kafka_flags & 16 <> 0";
 
 /// Fragment: no recovery has yet to check the transaction `t`, and the database is in the recovery epoch $6.
 const IS_CHECKED: &str =
@@ -37,11 +33,11 @@ const SHARED: &str = "SELECT {locked}, \
     FROM {kafka_transaction} t WHERE t.transactional_id = $1 AND (SELECT {kafka_limit_lock_wait}())";
 
 /// Fragment: `prepare_end` has taken effect in this PostgreSQL transaction.
-const IS_PREPARED: &str = "current_setting('pgqueue.ends_stay', true) = 'on'";
+pub(super) const IS_PREPARED: &str = "current_setting('pgqueue.ends_stay', true) = 'on'";
 
 statements! {
-    pub(super) struct TransactionStatements where columns = COLUMNS, locked = LOCKED, is_late = IS_LATE, batches = BATCHES, enqueued_ms = ENQUEUED_MS,
-        record_columns = RECORD_COLUMNS, row_columns = ROW_COLUMNS, only_row_arrays = ONLY_ROW_ARRAYS.as_str(),
+    pub(super) struct TransactionStatements where columns = COLUMNS, locked = LOCKED, is_late = IS_LATE,
+        row_columns = ROW_COLUMNS, only_row_arrays = ONLY_ROW_ARRAYS.as_str(),
         enqueued_at = AFTER_ROW_ARRAYS.as_str(), is_checked = IS_CHECKED, shared = SHARED, is_prepared = IS_PREPARED,
         partition_key = PARTITION_KEY, is_intact = IS_INTACT;
 
@@ -119,25 +115,6 @@ statements! {
         SELECT {kafka_require}((SELECT count(*) FROM extended) = (SELECT count(*) FROM k), \
           'the producer''s transaction ended while its records were being written')";
 
-    /// ($1 producer id, $2 whether it commits, $3 lock timeout in ms, $4 transactional id or null, $5 producer epoch) → a row if
-    /// the transaction's rows are now locked. With $4, that happens only if this producer can end its ongoing transaction.
-    ///
-    /// The short lock timeout must not apply to writing records, which may wait to extend a table. A large commit may take longer
-    /// than other statements. A plan cached for a small message table would scan all of it after it has grown. The last rows of
-    /// a log are written again immediately, so its end needs no checkpoint.
-    prepare_end: "SELECT {kafka_lock_transaction}($1, $2), set_config('lock_timeout', $3::bigint::text, true), \
-          set_config('statement_timeout', '0', true), set_config('enable_seqscan', 'off', true), \
-          set_config('enable_hashjoin', 'off', true), set_config('enable_mergejoin', 'off', true), \
-          set_config('pgqueue.ends_stay', 'on', true) \
-        WHERE $4::text IS NULL OR EXISTS (SELECT FROM {kafka_transaction} t WHERE t.transactional_id = $4 AND t.producer_id = $1 \
-          AND t.producer_epoch = $5 AND t.state = 'Ongoing' AND {is_intact})";
-
-    /// ($1 producer id) → topic_name, partition_id of a partition that has fewer of the transaction's records than were written.
-    incomplete_partition: "SELECT t.topic_name, p.partition_id FROM {kafka_transaction_partition} p \
-        JOIN {topic} t ON t.id = p.topic_id AND t.kafka_deleted_at IS NULL \
-        WHERE {is_prepared} AND p.producer_id = $1 AND p.records > (SELECT coalesce(sum(m.kafka_batch_records), 0) FROM {message} m WHERE {batches}) \
-        LIMIT 1";
-
     /// ($1 transactional id, $2 producer id, $3 its epoch, $4 topic ids, $5 partition ids, $6 recovery epoch, $7 group, $8 offsets,
     /// $9 leader epochs, $10 metadata, $11 slot or null, $12 its fencing) → the `shared` transaction, has_slot and is_kept.
     keep_offsets: "WITH shared AS MATERIALIZED ({shared} FOR SHARE), \
@@ -170,44 +147,12 @@ statements! {
     /// ($1 group) → topic_id, partition_id of offsets that wait for a commit.
     pending_offsets: "SELECT DISTINCT topic_id, partition_id FROM {kafka_transaction_offset} WHERE consumer_group = $1";
 
-    /// ($1 producer id) → the next record batches, of about 4 MiB, of topics that are stored as rows; they are gone then,
-    /// and the next call goes on behind them, unless `are_last`. Batches that are `is_scheduled` are taken from any topic: their
-    /// topic had scheduling headers enabled at the append (flag 64), and still has.
-    take_batches: "WITH next AS MATERIALIZED (SELECT * FROM (\
-          SELECT m.*, sum(m.payload_bytes) OVER (ORDER BY m.topic_id, m.partition_id, m.enqueue_seq) - m.payload_bytes AS bytes_before \
-          FROM (SELECT m.* FROM {kafka_transaction_partition} p \
-            JOIN (SELECT id, kafka_config->>'pgqueue.storage.format' IS DISTINCT FROM 'batches' AS has_rows, \
-                coalesce(lower(kafka_config->>'pgqueue.scheduling.headers') = 'true', false) AS schedules FROM {topic}) t \
-              ON t.id = p.topic_id AND (t.has_rows OR t.schedules) \
-            CROSS JOIN LATERAL (SELECT m.topic_id, m.partition_id, m.enqueue_seq, m.enqueued_at, m.payload_bytes, \
-                t.schedules AND m.kafka_flags & 64 <> 0 AS is_scheduled FROM {message} m \
-              WHERE {batches} AND (t.has_rows OR m.kafka_flags & 64 <> 0) ORDER BY m.enqueue_seq LIMIT 1000) m \
-            WHERE {is_prepared} AND p.producer_id = $1 LIMIT 1000) m) m WHERE bytes_before < 4194304), \
-        m AS (DELETE FROM {message} m USING next n WHERE m.topic_id = n.topic_id AND m.partition_id = n.partition_id \
-          AND m.enqueue_seq = n.enqueue_seq AND m.enqueued_at = n.enqueued_at RETURNING m.*, n.is_scheduled), \
-        passed AS (UPDATE {kafka_transaction_partition} p SET first_seq = t.last_seq + 1 \
-          FROM (SELECT topic_id, partition_id, max(enqueue_seq) AS last_seq FROM next GROUP BY topic_id, partition_id) t \
-          WHERE p.producer_id = $1 AND p.topic_id = t.topic_id AND p.partition_id = t.partition_id) \
-        SELECT {record_columns}, m.topic_id, m.partition_id, m.is_scheduled, m.enqueued_at::text AS enqueued_at, \
-          (extract(epoch FROM m.enqueued_at) * 1000000)::bigint - 946684800000000 AS enqueued_us, \
-          (SELECT coalesce(b.kafka_max_timestamp, b.kafka_timestamp, floor(extract(epoch FROM b.enqueued_at) * 1000)::bigint) \
-            FROM {message} b WHERE b.topic_id = m.topic_id AND b.partition_id = m.partition_id \
-              AND b.enqueue_seq <= m.enqueue_seq - m.kafka_batch_records ORDER BY b.enqueue_seq DESC LIMIT 1) AS max_timestamp_before, \
-          coalesce((SELECT k.log_start_seq FROM {kafka_partition} k \
-            WHERE k.topic_id = m.topic_id AND k.partition_id = m.partition_id), 1) AS log_start_seq, \
-          (SELECT count(*) < 1000 AND sum(payload_bytes) < 4194304 FROM next) AS are_last \
-        FROM m ORDER BY m.topic_id, m.partition_id, m.enqueue_seq";
-
     /// Rows in COPY's binary format, each with its enqueued_at.
     copy_rows: "COPY {message} ({row_columns}, enqueued_at) FROM STDIN (FORMAT binary)";
 
     /// (the rows, then their enqueued_at): COPY does not work where row security applies.
     insert_rows: "INSERT INTO {message} ({row_columns}, enqueued_at) \
         SELECT r.*, {enqueued_at}::text::timestamptz FROM {only_row_arrays}";
-
-    /// ($1 producer id): readers of committed records pass over what it has written.
-    mark_aborted: "UPDATE {message} m SET kafka_flags = m.kafka_flags | 32::smallint \
-        FROM {kafka_transaction_partition} p WHERE p.producer_id = $1 AND {batches}";
 
     /// ($1 producer id): offsets of pgQueue's workers are to be moved over it.
     note_aborted: "UPDATE {topic} t SET kafka_has_aborted = true FROM (SELECT t.id FROM {topic} t \
@@ -240,9 +185,10 @@ statements! {
 
     /// ($1 transactional ids or null for all) → the transactions, with topics and partitions as arrays of the same length.
     describe: "SELECT {columns}, floor(extract(epoch FROM now()) * 1000)::bigint AS now_ms, \
-          part.topics, part.partitions FROM {kafka_transaction} t \
+          part.topics, part.partitions FROM (SELECT * FROM {kafka_transaction} WHERE $1::text[] IS NULL \
+          UNION ALL SELECT * FROM {kafka_transaction} WHERE transactional_id = ANY ($1) OFFSET 0) t \
         CROSS JOIN LATERAL (SELECT coalesce(array_agg(topic.topic_name ORDER BY topic.topic_name, p.partition_id), '{}') AS topics, \
             coalesce(array_agg(p.partition_id ORDER BY topic.topic_name, p.partition_id), '{}') AS partitions \
           FROM {kafka_transaction_partition} p JOIN {topic} topic ON topic.id = p.topic_id WHERE p.producer_id = t.producer_id) part \
-        WHERE $1::text[] IS NULL OR t.transactional_id = ANY ($1) ORDER BY t.transactional_id";
+        ORDER BY t.transactional_id";
 }

@@ -89,6 +89,7 @@ async fn a_reload_changes_no_setting_that_the_gateway_depends_on() {
         ("synchronous_commit", "off", "on"),
         ("idle_session_timeout", "1min", "0"),
         ("enable_indexscan", "off", "on"),
+        ("enable_sort", "on", "off"),
         ("enable_partition_pruning", "off", "on"),
         ("exit_on_error", "on", "off"),
         ("row_security", "off", "on"),

@@ -1,13 +1,14 @@
-use std::time::Duration;
+use std::{collections::HashMap, time::Duration};
 
-use sqlx::{Row, postgres::PgRow};
+use sqlx::{PgConnection, Row, postgres::PgRow};
 
 use crate::{
     database::original,
     error::StoreError,
     groups::Groups,
+    locator::{BindBounds, LogBounds, StartCheck},
     offset::{Offset, Seq},
-    partition::PartitionKey,
+    partition::{BindPartitions, PartitionKey},
 };
 
 /// How far a group is in a partition, and how far the partition is.
@@ -45,23 +46,27 @@ impl Lag {
         (self.committed.get() - self.log_end.get()).max(0)
     }
 
-    fn read(row: &PgRow) -> Result<Lag, StoreError> {
-        let seq = |name: &str| Ok::<Seq, StoreError>(Seq::new(row.try_get(name)?));
-        let unread_seconds: Option<f64> = row.try_get("unread_seconds")?;
-        let queue_lag: Option<i64> = row.try_get("queue_lag")?;
+    /// The first record that the group can read and has not finished.
+    fn first_unread(&self) -> Option<Seq> {
         // A queue's committed offset is published with a delay.
-        let unread_seconds = unread_seconds.filter(|_| queue_lag != Some(0));
+        (self.records() > 0).then(|| self.committed.max(self.log_start).seq())
+    }
+
+    fn read(row: &PgRow, logs: &HashMap<PartitionKey, LogBounds>) -> Result<Lag, StoreError> {
+        let partition = PartitionKey::read(row)?;
+        let missing = || StoreError::Internal("cannot determine the partition's log end offset".to_owned());
+        let log = logs.get(&partition).ok_or_else(missing)?;
         Ok(Lag {
             group: original(row.try_get("consumer_group")?),
             topic: row.try_get("topic_name")?,
-            partition: PartitionKey::read(row)?,
+            partition,
             committed: Offset::new(row.try_get("offset_value")?),
-            log_start: seq("log_start_seq")?.offset(),
-            log_end: seq("next_seq")?.offset(),
-            stable_end: seq("stable_seq")?.offset(),
-            unread_for: unread_seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok()),
+            log_start: log.start.offset(),
+            log_end: log.next.offset(),
+            stable_end: log.stable.offset(),
+            unread_for: None,
             skips_batches: row.try_get("skips_batches")?,
-            queue_lag,
+            queue_lag: row.try_get("queue_lag")?,
         })
     }
 }
@@ -76,7 +81,37 @@ impl Groups {
         let mut connection = self.db.acquire_for_coordination().await?;
         let encoding = self.db.encoding(&mut connection).await?;
         let groups = groups.map(|groups| encoding.all_stored(groups.iter().copied()));
-        let rows = self.statements.offsets.lag().bind(groups).fetch_all(&mut *connection).await?;
-        rows.iter().map(Lag::read).collect()
+        let queues = self.statements.offsets.queue_lag().bind(&groups).fetch_all(&mut *connection).await?;
+        let statement = self.statements.offsets.lag().bind(&groups);
+        let statement = statement
+            .bind(queues.iter().map(|row| row.try_get("consumer_group")).collect::<Result<Vec<&str>, _>>()?)
+            .bind_partitions(queues.iter().map(PartitionKey::read).collect::<Result<Vec<_>, _>>()?)
+            .bind(queues.iter().map(|row| row.try_get("lag")).collect::<Result<Vec<Option<i64>>, _>>()?);
+        let rows = statement.fetch_all(&mut *connection).await?;
+        let mut partitions = rows.iter().map(PartitionKey::read).collect::<Result<Vec<_>, _>>()?;
+        partitions.sort_unstable();
+        partitions.dedup();
+        let logs = self.locator.ends(&mut connection, &partitions, StartCheck::Exact).await?;
+        let mut lags = rows.iter().map(|row| Lag::read(row, &logs)).collect::<Result<Vec<_>, _>>()?;
+        self.add_ages(&mut connection, &mut lags).await?;
+        Ok(lags)
+    }
+
+    async fn add_ages(&self, connection: &mut PgConnection, lags: &mut [Lag]) -> Result<(), StoreError> {
+        let (behind, seqs): (Vec<&mut Lag>, Vec<Seq>) =
+            lags.iter_mut().filter_map(|lag| lag.first_unread().map(|seq| (lag, seq))).unzip();
+        if behind.is_empty() {
+            return Ok(());
+        }
+        let partitions: Vec<PartitionKey> = behind.iter().map(|lag| lag.partition).collect();
+        let layouts = self.locator.layouts(connection, &partitions).await?;
+        let bounds: Vec<_> = layouts.iter().zip(&seqs).map(|(layout, seq)| layout.bounds_from(*seq)).collect();
+        let statement = self.statements.offsets.record_ages().bind_partitions(&partitions);
+        let statement = statement.bind(seqs.iter().map(|seq| seq.get()).collect::<Vec<_>>()).bind_row_bounds(&bounds);
+        let ages: Vec<Option<f64>> = statement.fetch_one(connection).await?.try_get("seconds")?;
+        for (lag, seconds) in behind.into_iter().zip(ages) {
+            lag.unread_for = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds.max(0.0)).ok());
+        }
+        Ok(())
     }
 }

@@ -1,5 +1,5 @@
 -- A row of kafka_queue with partition -1 only marks that the group uses the SQL functions (queues.md).
-WITH traces AS (
+WITH traces AS NOT MATERIALIZED (
     SELECT consumer_group AS name, topic_id, false AS is_queue, kafka_offset IS NOT NULL AS is_kafka, false AS uses_functions,
            false AS is_worker, NULL::timestamptz AS heartbeat_at
       FROM {consumer_offset}
@@ -17,6 +17,7 @@ SELECT g.name,
        coalesce(array_agg(DISTINCT t.topic_name) FILTER (WHERE g.is_queue), '{}') AS queue_topics,
        bool_or(g.is_kafka) AS has_kafka_offsets, bool_or(g.uses_functions) AS uses_functions, bool_or(g.is_worker) AS has_workers,
        extract(epoch FROM now() - max(g.heartbeat_at) FILTER (WHERE isfinite(g.heartbeat_at)))::float8 AS idle_seconds
-  FROM traces g LEFT JOIN {topic} t ON t.id = g.topic_id
- WHERE ($1::text IS NULL OR g.name = $1) AND t.kafka_deleted_at IS NULL
+  FROM (SELECT * FROM traces WHERE $1::text IS NULL UNION ALL SELECT * FROM traces WHERE name = $1 OFFSET 0) g
+  LEFT JOIN {topic} t ON t.id = g.topic_id
+ WHERE t.kafka_deleted_at IS NULL
  GROUP BY g.name

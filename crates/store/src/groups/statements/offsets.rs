@@ -1,4 +1,8 @@
-use crate::{database::statements, record::HAS_RECORDS};
+use crate::{
+    database::statements,
+    locator::{FIRST_RECORD_AT, IN_ROW_BOUNDS},
+    record::HAS_RECORDS,
+};
 
 /// `ACKED_LOCK_OWNER` of `datahub.pgqueue.lease_markers`; `locked_until` is 1970 then.
 pub(super) const ACKED: &str = "'__acked__'";
@@ -34,7 +38,8 @@ const REMOVE_ACKED: &str = "removed AS (DELETE FROM {message_group_lease} WHERE 
 statements! {
     /// Of committed offsets.
     pub(in crate::groups) struct OffsetStatements where is_kafkas = IS_KAFKAS, unchanged_for = UNCHANGED_FOR,
-        has_records = HAS_RECORDS, any_acked = ANY_ACKED, remove_acked = REMOVE_ACKED, acked_owner = ACKED,
+        has_records = HAS_RECORDS, first_record_at = FIRST_RECORD_AT, in_row_bounds = IN_ROW_BOUNDS,
+        any_acked = ANY_ACKED, remove_acked = REMOVE_ACKED, acked_owner = ACKED,
         asked_offsets = include_str!("asked_offsets.sql"), store_offsets = include_str!("store_offsets.sql");
 
     /// ($1 group, $2 topic ids, $3 partition ids, $4 offsets, $5 leader epochs, $6 metadata, $7 seconds
@@ -98,7 +103,18 @@ statements! {
         JOIN {consumer_offset} o USING (topic_id, partition_id) JOIN {topic} t ON t.id = o.topic_id \
         WHERE o.offset_value > ends.high ORDER BY o.consumer_group, t.topic_name, o.partition_id";
 
-    /// ($1 groups or null for all) → consumer_group, topic_name, topic_id, partition_id, offset_value,
-    /// log_start_seq, next_seq, stable_seq, unread_seconds, skips_batches.
+    /// ($1 groups or null for all) → consumer_group, topic_id, partition_id, lag of their queues.
+    queue_lag: "SELECT consumer_group, topic_id, partition_id, lag FROM {kafka_queue_lag} \
+        WHERE ($1::text[] IS NULL OR consumer_group = ANY ($1)) \
+          AND ($1 IS NULL OR EXISTS (SELECT FROM {kafka_queue} WHERE consumer_group = ANY ($1)))";
+
+    /// ($1 groups or null for all, $2 to $5 the columns of `queue_lag`) → consumer_group, topic_name, topic_id, partition_id,
+    /// offset_value, queue_lag, skips_batches.
     lag: include_str!("lag.sql");
+
+    /// ($1 topic ids, $2 partition ids, $3 seqs, $4 to $6 their bounds) → in this order, seconds: the age of the first record
+    /// from each seq on.
+    record_ages: "SELECT ARRAY(SELECT extract(epoch FROM clock_timestamp() - {first_record_at})::float8 \
+        FROM unnest($1::bigint[], $2::int[], $3::bigint[], $4::timestamptz[], $5::timestamptz[], $6::timestamptz[]) \
+          WITH ORDINALITY r(topic_id, partition_id, from_seq, lower_at, upper_at, recent_from, n) ORDER BY r.n) AS seconds";
 }

@@ -10,8 +10,6 @@ WITH ends AS MATERIALIZED (
            -- The version is NULL if this role may not read the sequence.
            CASE WHEN {backdate_version} IS NOT NULL
                 THEN {backdate_version} + coalesce(pg_sequence_last_value('{kafka_backdate_seq}'), 0) END AS backdate_count
-     -- This statement has been planned, and the triggers of later ones should see the usual settings.
-     WHERE num_nulls(set_config('enable_seqscan', NULL, true), set_config('enable_sort', NULL, true)) >= 0
 ), checked AS MATERIALIZED (
     SELECT *, (is_locked AND is_conclusive AND next_seq = expected_seq AND partition_id < partition_count
                AND recovery_epoch = $5) IS TRUE AS is_expected

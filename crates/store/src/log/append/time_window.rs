@@ -9,7 +9,8 @@ use std::{
 };
 
 use crate::{
-    database::{Statement, Tables, fill, prepared},
+    database::{Statement, Tables, named, prepared},
+    locator::{BACKDATE_VERSION, MESSAGE_TABLES},
     offset::Seq,
     partition::PARTITION_KEY,
 };
@@ -32,12 +33,6 @@ const RECENT_END: &str = "SELECT greatest(noted.next_seq, last.seq + 1, 1) AS ne
 
 const ANY_END: &str = "SELECT next_seq, noted_start_seq AS log_start_seq, max_timestamp, true AS is_found \
     FROM {kafka_log_end}(k.topic_id, k.partition_id)";
-
-const BACKDATE_VERSION: &str = "{kafka_backdate_version}('{kafka_backdate_seq}', {listed_tables})";
-
-/// In the first row only: the elements for `{listed_tables}`.
-const MESSAGE_TABLES: &str = "CASE WHEN row_number() OVER () = 1 THEN \
-    (SELECT string_agg(format('%L::regclass', table_id), ', ' ORDER BY table_id) FROM {kafka_message_tables}()) END";
 
 /// The latest time that this gateway read a log's end while it held the lock.
 #[derive(Debug, Clone, Copy)]
@@ -82,7 +77,7 @@ pub(in crate::log) struct RecentEnds {
     any_time: Arc<str>,
     /// Has placeholders for the bounds and the tables. The bounds must be constants, because a plan locks every time
     /// partition in it.
-    template: String,
+    template: Arc<str>,
     latest: Mutex<Latest>,
 }
 
@@ -96,7 +91,7 @@ struct Latest {
 
 impl RecentEnds {
     pub(in crate::log) fn new(tables: &Tables) -> RecentEnds {
-        let sql = |log_end, listed_tables, message_tables| {
+        let sql = |name, log_end, listed_tables, message_tables| {
             let fragments = [
                 ("log_end", log_end),
                 ("listed_tables", listed_tables),
@@ -104,11 +99,11 @@ impl RecentEnds {
                 ("backdate_version", BACKDATE_VERSION),
                 ("partition_key", PARTITION_KEY),
             ];
-            fill(include_str!("locked_ends.sql"), tables, &fragments)
+            named(include_str!("locked_ends.sql"), module_path!(), name, tables, &fragments)
         };
         RecentEnds {
-            any_time: sql(ANY_END, "NULL", MESSAGE_TABLES).into(),
-            template: sql(RECENT_END, "ARRAY[{tables}]::regclass[]", "NULL::text"),
+            any_time: sql("all_ends", ANY_END, "NULL", MESSAGE_TABLES),
+            template: sql("recent_ends", RECENT_END, "ARRAY[{tables}]::regclass[]", "NULL::text"),
             latest: Mutex::default(),
         }
     }

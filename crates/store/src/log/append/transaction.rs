@@ -117,7 +117,6 @@ async fn lock(
     let mut locked = read_ends(log, results.rows(ends), work)?;
     if locked.values().any(|found| !found.is_conclusive) {
         // `read_ends` has marked these partitions, so this statement searches all time partitions.
-        transaction.push(Bound::new(log.state.statements.prefer_indexes()));
         let ends = transaction.push(locks::ends(log, work));
         locked = read_ends(log, transaction.flush().await?.rows(ends), work)?;
     }

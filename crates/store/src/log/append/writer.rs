@@ -364,7 +364,7 @@ fn written_rows(work: &[Work], outcomes: &[Outcome]) -> usize {
 
 /// Up to where logs with transactions are settled only a look after the commit can tell: one may have ended meanwhile.
 async fn look_at_ends(log: Log, partitions: Vec<PartitionKey>) {
-    if let Err(error) = log.ends(&partitions).await {
+    if let Err(error) = log.poll_ends(&partitions).await {
         tracing::debug!(%error, "cannot refresh log end offsets after a write; retrying at the next poll");
     }
 }

@@ -4,9 +4,13 @@ use bytes::Bytes;
 use futures::TryStreamExt;
 use sqlx::{PgConnection, Row};
 
-use super::{ahead::Place, statements::ReadStatements};
+use super::{
+    ahead::Place,
+    scope::{GROWTH, Scope},
+};
 use crate::{
     error::StoreError,
+    locator::{BindBounds, TimeBounds},
     log::{
         Isolation, Log, LogEnd, Reader,
         counters::ReadFrom,
@@ -29,7 +33,7 @@ const LEFT_SHARE: usize = 16;
 /// Bytes that a statement may still have to send when enough was read, for the session to be kept.
 pub(super) const MAX_LEFT_BYTES: usize = 1024 * 1024;
 
-/// Time partitions that a read asks one after the other. If it takes more, one statement for all is cheaper.
+/// Time partitions that a read asks one after the other. If it takes more, one statement for several is cheaper.
 const MAX_ONE_BY_ONE: usize = 2;
 
 /// What one read found.
@@ -167,77 +171,84 @@ impl Log {
     /// Asks for about as many rows as fit, by what the partition's rows were last seen to weigh, or what large ones do weigh,
     /// and for more where that was too few.
     ///
-    /// First only the time partition is asked in which they should be (storage.md D15). What follows `offset` without a
-    /// hole is right wherever it was found; where a row is missing, the read begins again with all time partitions.
+    /// First only the time partition is queried in which they should be (storage.md D15). Records that follow `offset`
+    /// without a gap are right wherever they were found. If one is missing, the read begins again within time bounds.
     pub(super) async fn read_range_on(
         &self,
         connection: &mut PgConnection,
+        source: Source,
         place: Place,
         limit: ReadLimit,
         end: Offset,
     ) -> Result<RangeRead, StoreError> {
         let Place { partition, offset, isolation } = place;
         let new_range = || RangeBuilder::new(self.cluster.leader_epoch(), limit).for_reader(isolation);
-        // Later records may belong to a leader epoch that this gateway has not seen yet (storage.md D20).
-        let before = end.seq();
-        let mut range = new_range();
+        let hints = self.locator.hints(connection, partition).await?;
+        let (mut range, mut from) = (new_range(), offset);
         let mut row_bytes = self.state.waiters.row_bytes(partition);
-        let mut one_by_one = MAX_ONE_BY_ONE;
+        let (mut one_by_one, mut sparseness) = (MAX_ONE_BY_ONE, 1_usize);
+        let (mut has_gaps, mut has_unchecked_gap) = (false, false);
         loop {
-            let from = range.next_offset.max(offset);
-            let left = limit.max_bytes.saturating_sub(range.size());
-            let one =
-                if one_by_one == 0 { None } else { self.statements_for(connection, partition, from.seq()).await? };
-            let seqs = from.seq()..before;
-            let room = Room { bytes: left, row_bytes };
-            let read = self.read_rows(connection, one.as_deref(), partition, seqs, room, &mut range).await?;
-            if one.is_some() && (read.has_hole || (read.rows == 0 && from < end)) {
-                self.state.seq_ranges.were_wrong(partition);
-                one_by_one = 0;
-                range = new_range();
+            let room = Room { bytes: limit.max_bytes.saturating_sub(range.size()), row_bytes };
+            // Later records may belong to a leader epoch that this gateway has not seen yet (storage.md D20).
+            let mut seqs = from.seq()..end.seq();
+            let scope = match self.hinted_scope(&hints, from.seq()).filter(|_| one_by_one > 0) {
+                Some(scope) => scope,
+                None if source == Source::Replica => Scope::Bounded(TimeBounds::ANY),
+                None => {
+                    let layout = self.locator.layout(connection, partition).await?;
+                    seqs = layout.head(seqs, room.row_limit().saturating_mul(sparseness));
+                    (one_by_one, sparseness) = (0, sparseness.saturating_mul(GROWTH));
+                    Scope::Bounded(layout.bounds(&seqs))
+                }
+            };
+            let continues_read = range.rows > 0;
+            let read = self.read_rows(connection, &scope, partition, seqs.clone(), room, &mut range).await?;
+            if scope.is_hinted() && (read.has_gap || read.rows == 0) {
+                (one_by_one, range, from) = (0, new_range(), offset);
                 continue;
             }
+            let skips_seqs = !scope.is_hinted() && !read.is_at_limit && !read.is_full && seqs.end < end.seq();
+            from = from.max(if skips_seqs { seqs.end.offset() } else { range.next_offset });
+            has_unchecked_gap |= continues_read && read.starts_with_gap || skips_seqs && range.next_offset < from;
+            has_gaps |= read.has_gap;
             row_bytes = range.row_bytes().or(row_bytes);
             let left = limit.max_bytes.saturating_sub(range.size());
             let is_nearly_full = range.row_bytes().is_some_and(|bytes| left < bytes.max(limit.max_bytes / LEFT_SHARE));
             let is_done = read.is_full || range.rows >= MAX_ROWS || is_nearly_full;
-            if one.is_some() && !read.is_at_limit && !is_done && range.next_offset < end {
-                one_by_one -= 1; // the next one goes on
+            if !is_done && from < end && (read.is_at_limit || skips_seqs || scope.is_hinted()) {
+                one_by_one -= usize::from(scope.is_hinted() && !read.is_at_limit);
                 continue;
             }
-            if !read.is_at_limit || is_done {
-                let close_connection = read.left_bytes > MAX_LEFT_BYTES;
-                row_bytes.inspect(|bytes| self.state.waiters.note_row_bytes(partition, *bytes));
-                return Ok(RangeRead { range: Range { is_cut: is_done, ..range.finish() }, close_connection });
-            }
+            hints.set_has_gaps(has_gaps);
+            row_bytes.inspect(|bytes| self.state.waiters.note_row_bytes(partition, *bytes));
+            let mut range = Range { is_cut: is_done, ..range.finish() };
+            // A replica read has a single snapshot.
+            range.first_offset.take_if(|_| has_unchecked_gap && source == Source::Primary);
+            return Ok(RangeRead { range, close_connection: read.left_bytes > MAX_LEFT_BYTES });
         }
     }
 
-    /// `one`: of the time partition that is asked alone.
     pub(super) async fn read_rows(
         &self,
         connection: &mut PgConnection,
-        one: Option<&ReadStatements>,
+        scope: &Scope,
         partition: PartitionKey,
         seqs: std::ops::Range<Seq>,
         room: Room,
         range: &mut RangeBuilder,
     ) -> Result<RowsRead, StoreError> {
-        let statements = one.unwrap_or(&self.state.read_statements);
-        let small_row_bytes = room.row_bytes.filter(|bytes| *bytes < LARGE_ROW);
-        let (statement, row_limit) = match small_row_bytes {
-            Some(row_bytes) => (statements.read_rows(), room.bytes / row_bytes + 1),
-            None => (statements.read_fitting_rows(), room.bytes / LARGE_ROW + 2),
-        };
-        let row_limit = row_limit.min(MAX_ROWS);
+        let (statements, bounds) = scope.statements(self);
+        let (has_sizes, row_limit) = (room.small_row_bytes().is_none(), room.row_limit());
+        let statement = if has_sizes { statements.read_fitting_rows() } else { statements.read_rows() };
         let statement = statement
             .bind(partition.topic_id)
             .bind(partition.partition_id)
             .bind(seqs.start.get())
             .bind(row_limit as i64)
             .bind(seqs.end.get());
-        let has_sizes = small_row_bytes.is_none();
-        let mut rows = if has_sizes { statement.bind(room.bytes as i64) } else { statement }.fetch(connection);
+        let statement = if has_sizes { statement.bind(room.bytes as i64) } else { statement };
+        let mut rows = statement.bind_bounds(bounds).fetch(connection);
         let (mut expected_rows, mut omits_rows) = (row_limit, false);
         let mut read = RowsRead::default();
         let mut next_seq = seqs.start;
@@ -252,14 +263,12 @@ impl Log {
                 None => columns.insert(RecordColumns::of(&row)?),
             };
             let stored = columns.decode(&row)?;
-            if one.is_some() && !read.is_full && stored.first_seq() > next_seq {
-                read.has_hole = true;
-                break;
-            }
-            // Retention may have passed between two statements; what is missing is told with the next read.
-            if read.rows == 0 && range.rows > 0 && stored.first_seq() > seqs.start {
-                read.is_full = true;
-                break;
+            if !read.is_full && stored.first_seq() > next_seq {
+                read.has_gap = true;
+                read.starts_with_gap |= read.rows == 0;
+                if scope.is_hinted() {
+                    break;
+                }
             }
             read.rows += 1;
             next_seq = stored.last_seq().next();
@@ -279,6 +288,13 @@ impl Log {
     }
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Source {
+    Primary,
+    /// Cannot verify time bounds, so a read with gaps searches all time partitions.
+    Replica,
+}
+
 pub(super) struct RangeRead {
     pub(super) range: Range,
     /// The connection has so many unread rows that closing it is cheaper than reusing it.
@@ -293,14 +309,26 @@ pub(super) struct Room {
     pub(super) row_bytes: Option<usize>,
 }
 
+impl Room {
+    pub(super) fn row_limit(self) -> usize {
+        let rows = self.small_row_bytes().map_or(self.bytes / LARGE_ROW + 2, |row_bytes| self.bytes / row_bytes + 1);
+        rows.min(MAX_ROWS)
+    }
+
+    fn small_row_bytes(self) -> Option<usize> {
+        self.row_bytes.filter(|bytes| *bytes < LARGE_ROW)
+    }
+}
+
 /// What one statement returned.
 #[derive(Default)]
 pub(super) struct RowsRead {
     pub(super) rows: usize,
     /// The row limit was reached, so more rows may follow.
     pub(super) is_at_limit: bool,
-    /// Of one time partition: there are later rows, but not the next.
-    has_hole: bool,
+    /// A row does not directly follow its predecessor, or the first requested seq.
+    has_gap: bool,
+    starts_with_gap: bool,
     /// A record was left out, and so is everything after it.
     pub(super) is_full: bool,
     /// About the bytes that it would still return.

@@ -2,10 +2,8 @@
 WITH room AS MATERIALIZED (
   SELECT count(*) FILTER (WHERE bytes <= $6) AS fitting, count(*) AS found
     FROM (SELECT sum(octet_length(m.payload)) OVER (ORDER BY m.enqueue_seq ROWS UNBOUNDED PRECEDING) AS bytes
-            FROM {message} m
-           WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq >= $3 AND m.enqueue_seq < $5 AND {has_records}
+            FROM {log_rows} AND m.enqueue_seq >= $3 AND m.enqueue_seq < $5
            ORDER BY m.enqueue_seq LIMIT $4) sizes)
 SELECT {record_columns}, (SELECT fitting FROM room) AS fitting, (SELECT found FROM room) AS found
-  FROM {message} m
- WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq >= $3 AND m.enqueue_seq < $5 AND {has_records}
+  FROM {log_rows} AND m.enqueue_seq >= $3 AND m.enqueue_seq < $5
  ORDER BY m.enqueue_seq LIMIT (SELECT greatest(fitting, 1) FROM room)

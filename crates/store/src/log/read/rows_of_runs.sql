@@ -3,14 +3,11 @@
 SELECT found.*
   FROM unnest($3::bigint[], $4::bigint[], ($3::bigint[])[2:]) r(first_seq, last_seq, next_first_seq)
  CROSS JOIN LATERAL (
-       (SELECT {record_columns} FROM {message} m
-         WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq >= r.first_seq AND m.enqueue_seq < r.last_seq
-           AND {has_records}
+       (SELECT {record_columns} FROM {log_rows} AND m.enqueue_seq >= r.first_seq AND m.enqueue_seq < r.last_seq
          ORDER BY m.enqueue_seq LIMIT r.last_seq - r.first_seq)
        UNION ALL
        SELECT {record_columns}
-         FROM (SELECT * FROM {message} m
-                WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq >= r.last_seq AND {has_records}
+         FROM (SELECT * FROM {log_rows} AND m.enqueue_seq >= r.last_seq
                 ORDER BY m.enqueue_seq LIMIT 1) m
         WHERE {first_seq} <= r.last_seq AND (m.enqueue_seq < r.next_first_seq) IS NOT FALSE) found
  ORDER BY found.seq

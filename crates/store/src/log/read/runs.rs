@@ -6,16 +6,17 @@ use bytes::{Bytes, BytesMut};
 use futures::TryStreamExt;
 use sqlx::{Connection, PgConnection, Row};
 
-use super::statements::ReadStatements;
+use super::scope::Scope;
 use crate::{
     database::{Statement, act_as},
     error::StoreError,
+    locator::{BindBounds, TimeBounds},
     log::{
         Isolation, Log, Reader,
         counters::ReadFrom,
         range::{RangeBuilder, ReadLimit},
     },
-    offset::Offset,
+    offset::{Offset, Seq},
     partition::PartitionKey,
     record::RecordColumns,
 };
@@ -75,7 +76,7 @@ impl Log {
         Some(records.freeze())
     }
 
-    /// Tries the time partition of the first record, and all of them if a record is missing (storage.md D15).
+    /// Tries the time partition of the first record, and the time bounds of the runs if a record is missing (storage.md D15).
     async fn read_runs_on(
         &self,
         connection: &mut PgConnection,
@@ -83,21 +84,20 @@ impl Log {
         runs: &[Range<Offset>],
         isolation: Isolation,
     ) -> Result<Bytes, StoreError> {
-        let Some(first) = runs.first() else { return Ok(Bytes::new()) };
-        let statement = |statements: &ReadStatements| bind_runs(statements.read_runs(), partition, runs);
-        let mut found_in_one = None;
-        if let Some(one) = self.statements_for(connection, partition, first.start.seq()).await? {
-            let (records, found) = self.pack(connection, statement(&one), runs, isolation).await?;
+        let Some(seqs) = seqs_of(runs) else { return Ok(Bytes::new()) };
+        let statement = |scope: Scope| {
+            let (statements, bounds) = scope.statements(self);
+            bind_runs(statements.read_runs(), partition, runs).bind_bounds(bounds)
+        };
+        let hints = self.locator.hints(connection, partition).await?;
+        if let Some(scope) = self.hinted_scope(&hints, seqs.start) {
+            let (records, found) = self.pack(connection, statement(scope), runs, isolation).await?;
             if found == runs.iter().map(|run| run.end.get() - run.start.get()).sum::<i64>() {
                 return Ok(records);
             }
-            found_in_one = Some(found);
         }
-        let (records, found) = self.pack(connection, statement(&self.state.read_statements), runs, isolation).await?;
-        if found_in_one == Some(0) && found > 0 {
-            self.state.seq_ranges.were_wrong(partition);
-        }
-        Ok(records)
+        let scope = Scope::Bounded(self.locator.layout(connection, partition).await?.bounds(&seqs));
+        Ok(self.pack(connection, statement(scope), runs, isolation).await?.0)
     }
 
     /// Finds the rows as the gateway, because a search as the role would scan every row that a policy hides.
@@ -109,13 +109,18 @@ impl Log {
         runs: &[Range<Offset>],
     ) -> Result<Bytes, StoreError> {
         let statements = &self.state.read_statements;
+        let bounds = match seqs_of(runs) {
+            Some(seqs) => self.locator.layout(connection, partition).await?.bounds(&seqs),
+            None => TimeBounds::ANY,
+        };
         // One snapshot, because rows may be merged into a batch row between the statements.
         let mut transaction = connection.begin_with("BEGIN ISOLATION LEVEL REPEATABLE READ").await?;
-        let row = bind_runs(statements.seqs_of_runs(), partition, runs).fetch_one(&mut *transaction).await?;
+        let statement = bind_runs(statements.seqs_of_runs(), partition, runs).bind_bounds(bounds);
+        let row = statement.fetch_one(&mut *transaction).await?;
         let seqs: Vec<i64> = row.try_get("seqs")?;
         act_as(&mut transaction, role).await?;
         let statement = statements.read_seqs().bind(partition.topic_id).bind(partition.partition_id).bind(seqs);
-        let packed = self.pack(&mut transaction, statement, runs, Isolation::ReadCommitted).await;
+        let packed = self.pack(&mut transaction, statement.bind_bounds(bounds), runs, Isolation::ReadCommitted).await;
         let (records, _) = packed.map_err(StoreError::of_role)?;
         transaction.commit().await?;
         Ok(records)
@@ -152,6 +157,11 @@ fn bind_runs<'q>(statement: Statement<'q>, partition: PartitionKey, runs: &[Rang
     let (firsts, lasts): (Vec<i64>, Vec<i64>) =
         runs.iter().map(|run| (run.start.seq().get(), run.end.seq().get() - 1)).unzip();
     statement.bind(partition.topic_id).bind(partition.partition_id).bind(firsts).bind(lasts)
+}
+
+/// From the first run to the last.
+fn seqs_of(runs: &[Range<Offset>]) -> Option<Range<Seq>> {
+    Some(runs.first()?.start.seq()..runs.last()?.end.seq())
 }
 
 fn merge_adjacent(runs: &[Range<Offset>]) -> Vec<Range<Offset>> {

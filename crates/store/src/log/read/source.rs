@@ -1,6 +1,9 @@
 //! Chooses the server for a read: a replica for a consumer that is catching up, otherwise the primary.
 
-use super::{ahead::Place, fetch::RangeRead};
+use super::{
+    ahead::Place,
+    fetch::{RangeRead, Source},
+};
 use crate::{
     error::StoreError,
     log::{
@@ -29,7 +32,8 @@ impl Log {
         }
         self.state.counters.read_from_primary();
         let mut connection = self.db.acquire_for_reads().await?;
-        let RangeRead { range, close_connection } = self.read_range_on(&mut connection, place, limit, end).await?;
+        let RangeRead { range, close_connection } =
+            self.read_range_on(&mut connection, Source::Primary, place, limit, end).await?;
         if close_connection {
             drop(connection.detach());
         }
@@ -41,7 +45,7 @@ impl Log {
         let read = self.replicas.read(place.partition, place.offset..end, move |connection, replica_end| {
             Box::pin(async move {
                 let RangeRead { mut range, close_connection } =
-                    log.read_range_on(connection, place, limit, replica_end).await?;
+                    log.read_range_on(connection, Source::Replica, place, limit, replica_end).await?;
                 // The response must not wait for `min_bytes` while the primary has more records.
                 range.is_cut |= replica_end < end;
                 // The snapshot has shown that retention did not cause a leading gap, so the primary need not be queried.

@@ -10,11 +10,14 @@
 //! Rows of pgQueue's clients carry no maximum and count with their own `enqueued_at`; between them
 //! and records whose producers' clocks run ahead, the search is exact to that difference.
 
+use std::ops::Range;
+
 use sqlx::{PgConnection, Row, postgres::PgRow};
 
-use super::statements::ReadStatements;
+use super::scope::{GROWTH, Scope};
 use crate::{
     error::StoreError,
+    locator::{BindBounds, Layout},
     log::{Log, LogEnd},
     offset::{Offset, Seq},
     partition::PartitionKey,
@@ -30,15 +33,11 @@ pub struct OffsetAndTimestamp {
 
 /// A row as far as its time is concerned.
 #[derive(Clone, Copy)]
-struct Dated {
-    first_seq: Seq,
-    last_seq: Seq,
+pub(super) struct Dated {
+    pub(super) first_seq: Seq,
+    pub(super) last_seq: Seq,
     /// The largest of its records.
     timestamp: i64,
-}
-
-struct Probe {
-    row: Dated,
     running_max: i64,
 }
 
@@ -48,25 +47,8 @@ impl Dated {
             first_seq: Seq::new(row.try_get("first_seq")?),
             last_seq: Seq::new(row.try_get("enqueue_seq")?),
             timestamp: row.try_get("timestamp")?,
+            running_max: row.try_get("running_max")?,
         })
-    }
-}
-
-impl Probe {
-    async fn of(
-        connection: &mut PgConnection,
-        statements: &ReadStatements,
-        partition: PartitionKey,
-        seq: Seq,
-    ) -> Result<Option<Probe>, StoreError> {
-        let row = statements
-            .timestamp_at()
-            .bind(partition.topic_id)
-            .bind(partition.partition_id)
-            .bind(seq.get())
-            .fetch_optional(connection)
-            .await?;
-        row.map(|row| Ok(Probe { row: Dated::read(&row)?, running_max: row.try_get("running_max")? })).transpose()
     }
 }
 
@@ -86,12 +68,10 @@ impl Log {
         while low < high {
             let middle = low.plus((high.get() - low.get()) / 2);
             match self.probe(partition, middle).await? {
-                Some(probe) if probe.row.last_seq < high && probe.running_max < timestamp => {
-                    low = probe.row.last_seq.next();
-                }
+                Some(row) if row.last_seq < high && row.running_max < timestamp => low = row.last_seq.next(),
                 found => {
                     high = middle;
-                    if let Some(Probe { row, .. }) = found.filter(|probe| probe.row.last_seq < end.high.seq()) {
+                    if let Some(row) = found.filter(|row| row.last_seq < end.high.seq()) {
                         candidate = Some(row);
                         high = middle.min(row.first_seq);
                     }
@@ -149,16 +129,17 @@ impl Log {
     }
 
     /// The first row that ends at or after `seq`.
-    async fn probe(&self, partition: PartitionKey, seq: Seq) -> Result<Option<Probe>, StoreError> {
+    async fn probe(&self, partition: PartitionKey, seq: Seq) -> Result<Option<Dated>, StoreError> {
         let mut connection = self.db.acquire_for_reads().await?;
-        if let Some(statements) = self.statements_for(&mut connection, partition, seq).await? {
-            let found = Probe::of(&mut connection, &statements, partition, seq).await?;
-            if found.as_ref().is_some_and(|probe| probe.row.first_seq <= seq) {
+        let hints = self.locator.hints(&mut connection, partition).await?;
+        if let Some(scope) = self.hinted_scope(&hints, seq) {
+            let found = self.first_row(&mut connection, &scope, partition, seq..Seq::MAX, i64::MIN).await?;
+            if found.is_some_and(|row| row.first_seq <= seq) {
                 return Ok(found);
             }
-            self.state.seq_ranges.were_wrong(partition);
         }
-        Probe::of(&mut connection, &self.state.read_statements, partition, seq).await
+        let layout = self.locator.layout(&mut connection, partition).await?;
+        self.next_row(&mut connection, partition, &layout, seq, i64::MIN).await
     }
 
     async fn first_with_timestamp(
@@ -168,17 +149,44 @@ impl Log {
         timestamp: i64,
     ) -> Result<Option<Dated>, StoreError> {
         let mut connection = self.db.acquire_for_reads().await?;
-        let row = self
-            .state
-            .statements
-            .first_with_timestamp()
-            .bind(partition.topic_id)
-            .bind(partition.partition_id)
-            .bind(from_seq.get())
-            .bind(timestamp)
-            .fetch_optional(&mut *connection)
-            .await?;
-        row.as_ref().map(Dated::read).transpose()
+        let layout = self.locator.layout(&mut connection, partition).await?;
+        self.next_row(&mut connection, partition, &layout, from_seq, timestamp).await
+    }
+
+    /// The first row that ends at or after `from` and has at least this timestamp.
+    pub(super) async fn next_row(
+        &self,
+        connection: &mut PgConnection,
+        partition: PartitionKey,
+        layout: &Layout,
+        mut from: Seq,
+        min_timestamp: i64,
+    ) -> Result<Option<Dated>, StoreError> {
+        let mut count = 1_usize;
+        while from < Seq::MAX {
+            let seqs = layout.head(from..Seq::MAX, count);
+            let scope = Scope::Bounded(layout.bounds(&seqs));
+            if let Some(row) = self.first_row(connection, &scope, partition, seqs.clone(), min_timestamp).await? {
+                return Ok(Some(row));
+            }
+            count = count.max(seqs.end.get().abs_diff(from.get()) as usize).saturating_mul(GROWTH);
+            from = seqs.end;
+        }
+        Ok(None)
+    }
+
+    async fn first_row(
+        &self,
+        connection: &mut PgConnection,
+        scope: &Scope,
+        partition: PartitionKey,
+        seqs: Range<Seq>,
+        min_timestamp: i64,
+    ) -> Result<Option<Dated>, StoreError> {
+        let (statements, bounds) = scope.statements(self);
+        let statement = statements.timestamp_at().bind(partition.topic_id).bind(partition.partition_id);
+        let statement = statement.bind(seqs.start.get()).bind(seqs.end.get()).bind(min_timestamp).bind_bounds(bounds);
+        statement.fetch_optional(connection).await?.as_ref().map(Dated::read).transpose()
     }
 
     async fn largest_timestamp(&self, partition: PartitionKey, from_seq: Seq) -> Result<Option<Dated>, StoreError> {
@@ -199,8 +207,10 @@ impl Log {
             return Ok(vec![OffsetAndTimestamp { offset: row.first_seq.offset(), timestamp: row.timestamp }]);
         }
         let mut connection = self.db.acquire_for_reads().await?;
+        let bounds =
+            self.locator.layout(&mut connection, partition).await?.bounds(&(row.last_seq..row.last_seq.next()));
         let statement = self.state.read_statements.read_rows().bind(partition.topic_id).bind(partition.partition_id);
-        let statement = statement.bind(row.last_seq.get()).bind(1_i64).bind(Seq::MAX.get());
+        let statement = statement.bind(row.last_seq.get()).bind(1_i64).bind(Seq::MAX.get()).bind_bounds(bounds);
         let found = statement.fetch_optional(&mut *connection).await?;
         let Some(found) = found else { return Ok(Vec::new()) };
         let Stored::Segment(segment) = RecordColumns::of(&found)?.decode(&found)? else { return Ok(Vec::new()) };
