@@ -2,11 +2,13 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
+mod aged;
 mod client;
 mod database;
 mod gateway;
 mod registry;
 
+pub use aged::Age;
 pub use client::{Client, Sent, frame};
 pub use database::TestDatabase;
 pub use gateway::TestGateway;

@@ -27,15 +27,15 @@ pub(crate) fn read_every_list(gateway: &TestGateway) {
 
 /// A blocking client, so a test needs a multi-threaded runtime.
 #[derive(Clone)]
-struct Api {
+pub(crate) struct Api {
     address: SocketAddr,
     headers: Vec<(&'static str, String)>,
 }
 
-struct Response {
-    status: u16,
+pub(crate) struct Response {
+    pub(crate) status: u16,
     headers: HeaderMap,
-    body: Value,
+    pub(crate) body: Value,
 }
 
 impl Api {
@@ -43,7 +43,7 @@ impl Api {
         Self { address, headers: vec![("Content-Type", "application/json".to_owned())] }
     }
 
-    fn of(gateway: &TestGateway) -> Self {
+    pub(crate) fn of(gateway: &TestGateway) -> Self {
         Self::at(gateway.http_address())
     }
 
@@ -56,7 +56,7 @@ impl Api {
         self.with("Authorization", &format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))))
     }
 
-    fn request(&self, method: &str, path: &str, body: &Value) -> Response {
+    pub(crate) fn request(&self, method: &str, path: &str, body: &Value) -> Response {
         let config = gateway::local_client(Duration::from_secs(120)).http_status_as_error(false).max_redirects(0);
         let agent = ureq::Agent::from(config.build());
         let request = Request::builder().method(method).uri(format!("http://{}{path}", self.address));
@@ -72,7 +72,7 @@ impl Api {
     }
 
     /// `line` is a method and a path within the API.
-    fn send(&self, line: &str, body: &Value) -> Response {
+    pub(crate) fn send(&self, line: &str, body: &Value) -> Response {
         let (method, path) = line.split_once(' ').unwrap();
         self.request(method, &format!("/console/api/v1{path}"), body)
     }

@@ -5,6 +5,7 @@
 
 mod acls;
 mod acting_roles;
+mod aged;
 mod alter_configs;
 mod client_metrics;
 mod client_quotas;
