@@ -115,6 +115,7 @@ class History(Deployment):
         def restore_and_write():
             restore()
             self.windows.append((started, time.monotonic()))
+            self.analyze_leases()
             time.sleep(0.5)
 
         for _ in range(1 + repeats):
@@ -196,6 +197,11 @@ class History(Deployment):
 
     def upgrade_postgres(self):
         self.postgres.upgrade()
+        self.analyze_leases()
+
+    def analyze_leases(self):
+        """Without statistics, pgQueue's worker reads all leases for each message (docs/backup.md)."""
+        self.postgres.sql("ANALYZE {}_message_group_lease")
 
     def crash_postgres(self):
         self.postgres.crash()
