@@ -12,7 +12,7 @@ work=${COMPAT_WORK:-$root/.dev/compat}/postgres
 
 declare -A quick=(
   [store]="append:: locked:: migrate:: offsets:: read:: retention:: server:: server_settings:: slots:: sql_queue::isolation::"
-  [gateway]="aged:: every_version:: notify:: roles::"
+  [gateway]="aged::old_partitions:: every_version:: notify:: roles::"
 )
 
 # fetch VERSION: installs it in $work/VERSION, once.

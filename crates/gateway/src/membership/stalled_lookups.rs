@@ -73,16 +73,18 @@ impl Membership {
                 if !recent.is_some_and(|departure| self.woken_producers.insert(producer_id, departure)) {
                     // This membership owns the sender, so the channel is never closed.
                     let _ = self.subscribe().wait_for(|tenure| tenure.last_departure != last_departure).await;
+                    // The client may have just looked up the coordinator, and the slot may not have a new owner yet.
+                    sleep(STALL).await;
                 }
             }
         }
     }
 
     /// Resolves when the slot was claimed after its owner's lease expired. That raises the fencing token by one, while a
-    /// release followed by a claim raises it by two.
+    /// release followed by a claim raises it by two, and may follow before this gateway reads the slots.
     async fn taken_over(&self, before: Slot) {
         let is_taken_over =
-            |slot: &Slot| slot.slot == before.slot && slot.owner.is_some() && slot.fencing == before.fencing + 1;
+            |slot: &Slot| slot.slot == before.slot && slot.owner.is_some() && (slot.fencing - before.fencing) % 2 == 1;
         let mut tenure = self.subscribe();
         // This membership owns the sender, so the channel is never closed.
         let _ = tenure.wait_for(|tenure| tenure.slots.iter().flat_map(|all| &all.slots).any(is_taken_over)).await;

@@ -97,7 +97,10 @@ impl Scanner<'_> {
             Direction::Forward => layout.head(range.from.seq()..range.until.seq(), count),
             Direction::Backward => layout.tail(range.from.seq()..range.until.seq(), count),
         };
-        (ScanRange { from: seqs.start.offset(), until: seqs.end.offset(), ..range }, layout.bounds(&seqs))
+        // The highest offset does not survive the conversion to a seq and back.
+        let convert = |seq: Seq, original: Offset| if seq == original.seq() { original } else { seq.offset() };
+        let (from, until) = (convert(seqs.start, range.from), convert(seqs.end, range.until));
+        (ScanRange { from, until, ..range }, layout.bounds(&seqs))
     }
 
     /// Runs as the gateway, because a search for the next row as the role would scan every row that a policy hides.

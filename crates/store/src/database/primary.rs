@@ -135,7 +135,7 @@ async fn follow(
     finder: watch::Sender<Found>,
     outage: watch::Sender<Option<StoreError>>,
 ) {
-    let mut present = None;
+    let (mut present, mut last_used) = (None, None);
     loop {
         let primary = servers.primary().await;
         servers.log_rejections(&primary);
@@ -146,15 +146,17 @@ async fn follow(
             Err(error) => present.is_none_or(|place| servers.is_rejected(place)).then_some(Err(error)),
         };
         if let Some(next) = next {
+            if let Ok((place, _)) = &next
+                && last_used.replace(*place).is_some_and(|last| last != *place)
+            {
+                let server = servers.get(*place);
+                tracing::warn!(
+                    host = server.host(),
+                    port = server.port(),
+                    "the PostgreSQL primary has changed; connecting to the new primary"
+                );
+            }
             if let Some(former) = present {
-                if let Ok((place, _)) = &next {
-                    let server = servers.get(*place);
-                    tracing::warn!(
-                        host = server.host(),
-                        port = server.port(),
-                        "the PostgreSQL primary has changed; connecting to the new primary"
-                    );
-                }
                 // Whoever waits for an answer of the former one, which may never come, is told at once.
                 servers.get(former).sockets().abort_all();
             }

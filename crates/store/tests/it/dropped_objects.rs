@@ -87,7 +87,10 @@ async fn every_lost_table_column_and_key_is_reported() {
         (one("ALTER TABLE @message DROP COLUMN kafka_deliver_at CASCADE"), "column kafka_deliver_at"),
         (alter("ALTER %I DROP DEFAULT", "atthasdef"), "has no default"),
         (
-            alter("ALTER %I SET NOT NULL", "NOT attnotnull AND attrelid::regclass::text !~ 'cluster|slot'"),
+            alter(
+                "ALTER %I SET NOT NULL",
+                "NOT attnotnull AND attrelid::regclass::text !~ 'cluster|slot|origin|identity'",
+            ),
             "is NOT NULL",
         ),
         (one("ALTER TABLE @kafka_transaction ALTER producer_id TYPE int"), "has type integer"),
