@@ -140,6 +140,7 @@ pub(crate) struct Arriving {
 #[derive(Debug)]
 struct Partial {
     ticket: Ticket,
+    size: usize,
     held: usize,
     held_by_all: Arc<AtomicUsize>,
 }
@@ -154,11 +155,24 @@ impl Arriving {
     /// Marks a request of `size` bytes as partly received, until [`Arriving::complete`].
     pub(crate) fn expect(&mut self, size: usize) {
         let Budget { intake, partial, .. } = &self.budget;
-        self.partial = Some(Partial { ticket: intake.begin(size), held: 0, held_by_all: partial.clone() });
+        self.partial = Some(Partial { ticket: intake.begin(size), size, held: 0, held_by_all: partial.clone() });
     }
 
+    /// A request that has outgrown its lane now counts in full if the budget has room, so that the shortage is visible.
     pub(crate) fn complete(&mut self) {
-        self.partial = None;
+        let Some(partial) = self.partial.take().filter(|_| self.beyond.is_some()) else { return };
+        let missing = u32::try_from(partial.size.saturating_sub(partial.held)).unwrap_or(u32::MAX);
+        if let Ok(rest) = self.budget.bytes.clone().try_acquire_many_owned(missing) {
+            self.add(rest);
+            self.beyond = None;
+        }
+    }
+
+    fn add(&mut self, more: OwnedSemaphorePermit) {
+        match &mut self.bytes {
+            Some(bytes) => bytes.merge(more),
+            None => self.bytes = Some(more),
+        }
     }
 
     /// Awaits bytes from the client. `length` returns their number.
@@ -187,9 +201,8 @@ impl Arriving {
         tokio::select! {
             biased;
             bytes = self.budget.bytes.clone().acquire_many_owned(permits), if fits => {
-                match (&mut self.bytes, bytes) {
-                    (Some(before), Ok(bytes)) => before.merge(bytes),
-                    (before, bytes) => *before = bytes.ok(),
+                if let Ok(bytes) = bytes {
+                    self.add(bytes);
                 }
                 if let Some(partial) = &mut self.partial {
                     partial.held += more;
