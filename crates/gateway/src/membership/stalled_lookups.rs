@@ -65,7 +65,7 @@ impl Membership {
             Lookup::Requested(slot) => {
                 // A gateway that was already dead at the lookup has lost its slots by then.
                 if timeout(self.lease * 2, self.taken_over(slot)).await.is_err() {
-                    pending().await
+                    pending::<()>().await;
                 }
             }
             Lookup::Cached { producer_id, last_departure } => {

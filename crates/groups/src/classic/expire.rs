@@ -19,7 +19,7 @@ impl ClassicGroup {
             match due {
                 Due::Pending(member_id) => self.expire_pending(now, &member_id, &mut out),
                 Due::Member(member_id) => {
-                    self.expire_member(now, &member_id, RebalanceReason::SessionTimeout, &mut out)
+                    self.expire_member(now, &member_id, RebalanceReason::SessionTimeout, &mut out);
                 }
                 Due::Join => self.expire_join(now, &mut out),
                 Due::Sync => self.expire_sync(now, &mut out),

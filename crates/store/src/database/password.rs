@@ -36,11 +36,14 @@ const LOGGED_STDERR: usize = 2000;
 pub(crate) struct Password {
     source: Option<Source>,
     /// A token can be valid for only one host and user, so each login has its own.
-    logins: Mutex<HashMap<Login, (watch::Receiver<Latest>, AbortOnDropHandle<()>)>>,
+    logins: Mutex<HashMap<Login, Refresher>>,
 }
 
 /// `None` until the first attempt has ended. An error never replaces a password.
 type Latest = Option<Result<String, String>>;
+
+/// The results of the command for one login, and the task that runs it.
+type Refresher = (watch::Receiver<Latest>, AbortOnDropHandle<()>);
 
 #[derive(Clone)]
 enum Source {

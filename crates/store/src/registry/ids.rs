@@ -17,14 +17,18 @@ pub(super) struct IdState {
 }
 
 impl IdState {
-    /// After a recovery, sequential IDs start above its epoch and never pass the clock, so that the next recovery's epoch
-    /// exceeds all of them. `None` if that leaves no ID now.
+    /// Sequential IDs never pass the clock, so that the next recovery's epoch exceeds all of them. After a recovery, they
+    /// start above its epoch. `None` if that leaves no ID now.
     pub(super) fn sequential(self) -> Option<i32> {
         let next = self.last_id.max(self.recovery_epoch).checked_add(1)?;
         // IDs that follow a high imported ID may have been assigned and lost.
         let follows_known_id = self.last_id <= self.recovery_epoch || self.assigned_in == Some(self.recovery_epoch);
-        let is_available = follows_known_id && i64::from(next) <= self.now_ms / 1000 && next < FIRST_CLOCK_ID;
-        (self.recovery_epoch == 0 || is_available).then_some(next)
+        let is_behind_clock = i64::from(next) <= self.now_ms / 1000;
+        let is_available = match self.recovery_epoch {
+            0 => is_behind_clock || next >= FIRST_CLOCK_ID,
+            _ => follows_known_id && is_behind_clock && next < FIRST_CLOCK_ID,
+        };
+        is_available.then_some(next)
     }
 
     /// Differs for every millisecond of 12 days.
@@ -48,7 +52,8 @@ mod tests {
     #[test]
     fn restores_of_one_backup_never_repeat_an_id() {
         for last_id in [0, 7, 100_001, NOW + 5, FIRST_CLOCK_ID - 1] {
-            let mut assigned: HashSet<i32> = (1..=5_000).map(|count| last_id + count).collect();
+            let before_recovery = (0..5_000).map_while(|count| state(last_id + count, 0, NOW).sequential());
+            let mut assigned: HashSet<i32> = before_recovery.collect();
             let mut now = NOW;
             // The seconds until the next restore, and the milliseconds between registrations.
             for (seconds, pause) in [(1, 1), (2, 1), (30, 400), (3_600, 7_000), (3, 2)] {
