@@ -123,12 +123,12 @@ async fn costs_do_not_grow_before_or_after_analyze() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn costs_do_not_grow_in_tables_that_were_analyzed_while_empty() {
-    let mut small = Deployment::analyzed_and_then_filled(SMALL).await;
+    let mut small = Box::pin(Deployment::analyzed_and_then_filled(SMALL)).await;
     let baseline = small.baseline().await;
     small.gateway.stop().await;
     let mut violations = Vec::new();
     for (growth, age) in LARGE {
-        let mut large = Deployment::analyzed_and_then_filled(age).await;
+        let mut large = Box::pin(Deployment::analyzed_and_then_filled(age)).await;
         violations.extend(large.violations(growth, &baseline).await);
         large.gateway.stop().await;
     }
