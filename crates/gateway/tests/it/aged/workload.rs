@@ -203,10 +203,16 @@ impl Workload {
     /// The sample request of every API, so that a new API is measured too.
     async fn samples(&mut self, topic: &str) {
         let topic_id = self.client.call(12, samples::metadata(topic)).await.topics[0].topic_id;
-        // These would wait for earlier passes' members, validate an epoch before all restarts, or create empty logs.
-        let skipped =
-            [ApiKey::JoinGroup, ApiKey::OffsetForLeaderEpoch, ApiKey::CreatePartitions, ApiKey::DeleteRecords]
-                .map(|key| key as i16);
+        // These would wait for earlier passes' members, validate an epoch before all restarts, create empty logs, or
+        // run a queue function whose cost grows with the number of groups.
+        let skipped = [
+            ApiKey::JoinGroup,
+            ApiKey::OffsetForLeaderEpoch,
+            ApiKey::CreatePartitions,
+            ApiKey::DeleteRecords,
+            ApiKey::DescribeShareGroupOffsets,
+        ]
+        .map(|key| key as i16);
         for api in APIS.iter().filter(|api| !skipped.contains(&api.key)) {
             let request = (Sample::of(api.key).request)(api.max, Subject { topic, topic_id, new_topic: "temporary" });
             let response = self.client.call_any(api.key, api.max, &request).await;

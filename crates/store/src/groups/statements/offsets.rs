@@ -95,11 +95,11 @@ statements! {
     expire: include_str!("expire_offsets.sql");
 
     /// → consumer_group, topic_name, topic_id, partition_id, offset_value, distance.
-    stuck_ahead: "SELECT o.consumer_group, t.topic_name, o.topic_id, o.partition_id, o.offset_value, \
-          o.offset_value - ends.high AS distance \
-        FROM (SELECT p.topic_id, p.partition_id, e.next_seq - 1 AS high \
+    stuck_ahead: "WITH ends AS MATERIALIZED (SELECT p.topic_id, p.partition_id, e.next_seq - 1 AS high \
           FROM (SELECT DISTINCT topic_id, partition_id FROM {consumer_offset}) p \
-          CROSS JOIN LATERAL {kafka_log_end}(p.topic_id, p.partition_id) e) ends \
+          CROSS JOIN LATERAL {kafka_log_end}(p.topic_id, p.partition_id) e) \
+        SELECT o.consumer_group, t.topic_name, o.topic_id, o.partition_id, o.offset_value, \
+          o.offset_value - ends.high AS distance FROM ends \
         JOIN {consumer_offset} o USING (topic_id, partition_id) JOIN {topic} t ON t.id = o.topic_id \
         WHERE o.offset_value > ends.high ORDER BY o.consumer_group, t.topic_name, o.partition_id";
 
