@@ -115,7 +115,8 @@ BEGIN
     ELSIF coalesce(pg_sequence_last_value(id_sequence), 0) <= 100 THEN
         PERFORM __SCHEMA__.__PREFIX___kafka_check_sequences(true, id_table);
     END IF;
-    IF id_table = 'topic' THEN
+    -- During the first migration, a later script has yet to create kafka_recovery_epoch.
+    IF id_table = 'topic' AND to_regprocedure('__SCHEMA__.__PREFIX___kafka_recovery_epoch()') IS NOT NULL THEN
         -- A client may create a topic before any gateway has run the recovery.
         PERFORM __SCHEMA__.__PREFIX___kafka_skip_topic_ids() FROM __SCHEMA__.__PREFIX___kafka_cluster
           WHERE recovery_id IS NOT NULL AND __SCHEMA__.__PREFIX___kafka_recovery_epoch() IS NULL;
