@@ -140,8 +140,6 @@ impl Gateway {
             Box::pin(background::first_slots(&shared)).await;
         }
         background::start(&shared, prepared);
-        // The other gateways already hand groups and partitions over, so only requests for the broker list may wait.
-        shared.membership.begin_join();
         let writers = shared.store.log.spawn_writers();
         let sessions = ApiSessions::new(&shared);
         for ((socket, address), listener) in sockets.into_iter().zip(&kafka_addrs).zip(&shared.endpoints.listeners) {
@@ -152,6 +150,7 @@ impl Gateway {
             }
             shared.shutdown.spawn(listener::run(socket, listener.clone(), shared.clone(), sessions.clone()));
         }
+        // The listeners already run, because the other gateways hand groups and partitions over meanwhile.
         background::known_to_others(&shared).await;
         let registry = registry_socket.map(|(socket, address)| {
             let protocol = registry_security.protocol;

@@ -30,6 +30,7 @@ use crate::{
     cut_off::{coordinators, groups_of_node_1},
     load::rounds,
     process::GatewayProcess,
+    supervised::health,
 };
 
 /// Enough for every gateway to coordinate some of their groups.
@@ -106,6 +107,26 @@ async fn every_lookup_names_a_coordinator_during_planned_handovers() {
     }
     stops.store(true, Ordering::Relaxed);
     assert!(of_first.await.unwrap() > 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_gateway_is_not_ready_before_the_others_can_redirect_clients_to_it() {
+    let database = TestDatabase::new().await;
+    let start =
+        |node_id| GatewayProcess::start(database.url(), &["--node-id", node_id, "--coordinator-lease-ms", "120000"]);
+    let is_ready = |gateway: &GatewayProcess| health(gateway.http_address()).status.success();
+    let first = start("1");
+    wait("the first gateway", async || is_ready(&first)).await;
+    first.send_signal("-STOP");
+    wait("the freeze", async || first.is_stopped()).await;
+    let second = start("2");
+    // The Kafka port responds only after the gateway has registered.
+    connect(&second, "test").await;
+    assert!(!is_ready(&second));
+    first.send_signal("-CONT");
+    wait("the second gateway", async || is_ready(&second)).await;
+    let request = MetadataRequest::default().with_topics(Some(Vec::new()));
+    assert_eq!(connect(&first, "test").await.call(12, request).await.brokers.len(), 2);
 }
 
 /// Looks up groups of most slots until the gateway closes the connection. Returns the number of responses.

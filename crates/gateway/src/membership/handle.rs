@@ -54,7 +54,7 @@ impl Membership {
             tenure: watch::Sender::new(Tenure::default()),
             cut_off: watch::Sender::new(false),
             rejects_clients: watch::Sender::new(false),
-            is_joining: watch::Sender::new(false),
+            is_joining: watch::Sender::new(true),
             woken_producers: WokenProducers::default(),
         })
     }

@@ -11,9 +11,9 @@ use super::handle::Membership;
 const SUCCESSOR_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Membership {
-    /// Makes [`Membership::joined`] wait until [`Membership::known_to_others`] has returned.
-    pub(crate) fn begin_join(&self) {
-        self.is_joining.send_replace(true);
+    /// True until [`Membership::known_to_others`] has returned.
+    pub(crate) fn is_joining(&self) -> bool {
+        *self.is_joining.borrow()
     }
 
     /// Resolves when this gateway's broker list no longer contradicts the lists of the other gateways.

@@ -112,9 +112,12 @@ impl Shared {
         }
         let leaders_unknown = || "waiting for the first heartbeat to determine the partition leaders".to_owned();
         let lease_expired = || "the coordinator lease has expired; waiting to renew it in PostgreSQL".to_owned();
+        // In a rolling restart, the next gateway must know this one, or it stops without redirecting its clients.
+        let joining = || "waiting for the other gateways to discover this gateway".to_owned();
         self.readiness
             .reason()
             .or_else(|| self.store.cluster.leadership().is_none().then(leaders_unknown))
             .or_else(|| self.membership.has_lease_expired().then(lease_expired))
+            .or_else(|| self.membership.is_joining().then(joining))
     }
 }
