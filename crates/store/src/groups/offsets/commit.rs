@@ -8,6 +8,7 @@ use crate::{
     database::{Bind, Bound, Encoding},
     error::StoreError,
     groups::Groups,
+    locator::{BindBounds, TimeBounds},
     offset::Offset,
     partition::{BindPartitions, PartitionKey},
 };
@@ -68,8 +69,8 @@ enum Outcome {
     Partitions(BTreeMap<PartitionKey, Committed>),
     /// The slot is another gateway's.
     Fenced,
-    /// The group has acknowledged leases, which this statement leaves alone.
-    HasAcked,
+    /// The group has acknowledged leases, which this statement leaves alone. Contains the stored offsets.
+    HasAcked(BTreeMap<PartitionKey, Committed>),
 }
 
 impl Groups {
@@ -96,8 +97,12 @@ impl Groups {
     /// `commit.slot` must be `None`. `has_acked`: the group has acknowledged leases.
     pub(crate) fn commit_statement(&self, commit: &OffsetCommit<'_>, has_acked: bool, encoding: Encoding) -> Bound {
         let statements = &self.statements.offsets;
-        let statement = if has_acked { statements.commit_and_tidy() } else { statements.commit_without_leases() };
-        commit.bind(Bound::new(statement), encoding, FIRST_LOCK_WAIT_MS)
+        let bind = |statement| commit.bind(Bound::new(statement), encoding, FIRST_LOCK_WAIT_MS);
+        if has_acked {
+            bind(statements.commit_and_tidy()).bind_row_bounds(&vec![TimeBounds::ANY; commit.offsets.len()])
+        } else {
+            bind(statements.commit_without_leases())
+        }
     }
 
     async fn commit_within(
@@ -110,41 +115,65 @@ impl Groups {
             return Ok(Some(BTreeMap::new()));
         }
         // Most groups have no acknowledged leases, and then nothing of the messages is looked at.
-        for tidies in [false, true] {
-            match self.store_offsets(connection, commit, tidies, lock_wait_ms).await? {
-                Outcome::Partitions(partitions) => return Ok(Some(partitions)),
-                Outcome::Fenced => return Ok(None),
-                Outcome::HasAcked => {}
-            }
+        let mut outcome = self.store_offsets(connection, commit, None, lock_wait_ms).await?;
+        if let Outcome::HasAcked(stored) = &outcome {
+            let bounds = self.bounds_of_passed_records(connection, commit, stored).await?;
+            outcome = self.store_offsets(connection, commit, Some(&bounds), lock_wait_ms).await?;
         }
-        Err(StoreError::Other("the offset commit could not remove the group's acknowledged pgQueue leases".to_owned()))
+        match outcome {
+            Outcome::Partitions(partitions) => Ok(Some(partitions)),
+            Outcome::Fenced => Ok(None),
+            Outcome::HasAcked(_) => Err(StoreError::Other(
+                "the offset commit could not remove the group's acknowledged pgQueue leases".to_owned(),
+            )),
+        }
+    }
+
+    /// For each partition of the commit, the time bounds of the records between the stored and the new offset.
+    async fn bounds_of_passed_records(
+        &self,
+        connection: &mut PgConnection,
+        commit: &OffsetCommit<'_>,
+        stored: &BTreeMap<PartitionKey, Committed>,
+    ) -> Result<Vec<TimeBounds>, StoreError> {
+        let partitions: Vec<PartitionKey> = commit.offsets.keys().copied().collect();
+        let layouts = self.locator.layouts(connection, &partitions).await?;
+        let bounds = commit.offsets.iter().zip(layouts).map(|((key, new), layout)| {
+            let previous = match stored.get(key) {
+                Some(Committed::Stored { previous: Some(previous) }) => *previous,
+                _ => Offset::new(0),
+            };
+            layout.bounds(&(previous.seq()..new.offset.seq()))
+        });
+        Ok(bounds.collect())
     }
 
     async fn store_offsets(
         &self,
         connection: &mut PgConnection,
         commit: &OffsetCommit<'_>,
-        tidies: bool,
+        tidy_within: Option<&[TimeBounds]>,
         lock_wait_ms: i32,
     ) -> Result<Outcome, StoreError> {
         let encoding = self.db.encoding(connection).await?;
         let statements = &self.statements.offsets;
-        let statement = if tidies { statements.commit_and_tidy() } else { statements.commit() };
-        let rows = commit.bind(statement, encoding, lock_wait_ms).fetch_all(connection).await?;
-        let mut committed = BTreeMap::new();
+        let statement = match tidy_within {
+            Some(bounds) => commit.bind(statements.commit_and_tidy(), encoding, lock_wait_ms).bind_row_bounds(bounds),
+            None => commit.bind(statements.commit(), encoding, lock_wait_ms),
+        };
+        let rows = statement.fetch_all(connection).await?;
+        let (mut committed, mut is_stored) = (BTreeMap::new(), true);
         for row in &rows {
             if !row.try_get::<bool, _>("is_owner")? {
                 return Ok(Outcome::Fenced);
             }
-            if !row.try_get::<bool, _>("is_stored")? {
-                return Ok(Outcome::HasAcked);
-            }
+            is_stored &= row.try_get::<bool, _>("is_stored")?;
             let result = match row.try_get("is_known")? {
                 true => Committed::Stored { previous: row.try_get::<Option<i64>, _>("previous")?.map(Offset::new) },
                 false => Committed::UnknownPartition,
             };
             committed.insert(PartitionKey::read(row)?, result);
         }
-        Ok(Outcome::Partitions(committed))
+        Ok(if is_stored { Outcome::Partitions(committed) } else { Outcome::HasAcked(committed) })
     }
 }

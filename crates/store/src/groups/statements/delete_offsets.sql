@@ -1,7 +1,8 @@
 WITH k AS MATERIALIZED (
     SELECT * FROM unnest($2::bigint[], $3::int[]) AS k(topic_id, partition_id) WHERE (SELECT {kafka_limit_lock_wait}())
 ), {any_acked}, tidied AS (
-    SELECT topic_id, partition_id, 0 AS after_seq, 9223372036854775807 AS until_seq FROM k
+    SELECT topic_id, partition_id, 0 AS after_seq, 9223372036854775807 AS until_seq,
+        NULL::timestamptz AS lower_at, NULL::timestamptz AS upper_at, timestamptz '-infinity' AS recent_from FROM k
 ), {remove_acked}, gone AS (
     DELETE FROM {consumer_offset} o USING k, (SELECT count(*) AS count FROM removed) removed
     WHERE o.consumer_group = $1 AND o.topic_id = k.topic_id AND o.partition_id = k.partition_id

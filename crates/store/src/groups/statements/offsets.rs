@@ -21,15 +21,15 @@ const ANY_ACKED: &str = "acked AS MATERIALIZED (SELECT (SELECT true FROM {messag
          WHERE consumer_group = $1 AND locked_until <= to_timestamp(0) \
          ORDER BY consumer_group, locked_until LIMIT 1) IS TRUE AS any_at_all)";
 
-/// Fragment for a statement with `any_acked` and ranges of records, (`after_seq`, `until_seq`], in `tidied`:
-/// deletes their acknowledged leases.
+/// Fragment for a statement with `any_acked` and ranges of records, (`after_seq`, `until_seq`], in `tidied`,
+/// with the columns of [`IN_ROW_BOUNDS`]: deletes their acknowledged leases.
 ///
 /// From the records to their leases, never the other way: pgQueue leaves the lease of every record
 /// that a group has ever processed. Locked in the order of the records, as workers acknowledge them.
-const REMOVE_ACKED: &str = "removed AS (DELETE FROM {message_group_lease} WHERE id IN (SELECT l.id FROM acked, tidied k \
+const REMOVE_ACKED: &str = "removed AS (DELETE FROM {message_group_lease} WHERE id IN (SELECT l.id FROM acked, tidied r \
        CROSS JOIN LATERAL (SELECT m.id, m.enqueued_at FROM {message} m \
-         WHERE m.topic_id = k.topic_id AND m.partition_id = k.partition_id \
-           AND m.enqueue_seq > k.after_seq AND m.enqueue_seq <= k.until_seq ORDER BY m.enqueue_seq OFFSET 0) m \
+         WHERE m.topic_id = r.topic_id AND m.partition_id = r.partition_id AND {in_row_bounds} \
+           AND m.enqueue_seq > r.after_seq AND m.enqueue_seq <= r.until_seq ORDER BY m.enqueue_seq OFFSET 0) m \
        CROSS JOIN LATERAL (SELECT l.id FROM {message_group_lease} l WHERE l.message_id = m.id \
          AND l.message_enqueued_at = m.enqueued_at AND l.consumer_group = $1 AND l.lock_owner = {acked_owner} \
          FOR UPDATE) l \
@@ -54,13 +54,17 @@ statements! {
           allowed AS (SELECT true AS is_stored), {store_offsets}";
 
     /// The same; removes acknowledged leases between the old and the new offset. Of at most 10,000
-    /// records forwards: older ones do no harm, and a jump over millions must not take minutes.
+    /// records forwards: older ones do no harm, and a jump over millions must not take minutes. For the same reason, a
+    /// forward commit searches only within the time bounds in $11 to $13.
     commit_and_tidy: "WITH {asked_offsets}, {any_acked}, \
           tidied AS (SELECT topic_id, partition_id, \
               CASE WHEN committed < coalesce(previous, 0) THEN committed \
                 ELSE greatest(coalesce(previous, 0), committed - 10000) END AS after_seq, \
-              CASE WHEN committed < coalesce(previous, 0) THEN 9223372036854775807 ELSE committed END AS until_seq \
-            FROM k WHERE is_known AND (SELECT is_owner FROM fence)), \
+              CASE WHEN committed < coalesce(previous, 0) THEN 9223372036854775807 ELSE committed END AS until_seq, \
+              lower_at, upper_at, CASE WHEN committed < previous THEN '-infinity' ELSE recent_from END AS recent_from \
+            FROM k JOIN unnest($2, $3, $11::timestamptz[], $12::timestamptz[], $13::timestamptz[]) \
+              AS b(topic_id, partition_id, lower_at, upper_at, recent_from) USING (topic_id, partition_id) \
+            WHERE is_known AND (SELECT is_owner FROM fence)), \
           {remove_acked}, allowed AS (SELECT true AS is_stored), {store_offsets}";
 
     /// ($1 groups of which all are asked for; $2 groups, $3 topic ids, $4 partition ids of others) →
