@@ -128,8 +128,9 @@ DECLARE
     left_over int := max;
     told      int;
 BEGIN
-    SELECT t.id, greatest(e.noted_start_seq, from_offset + 1) INTO of_topic, first_seq
-      FROM __SCHEMA__.__PREFIX___topic t CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_log_end(t.id, $2) e
+    SELECT t.id, greatest(p.log_start_seq, 1, from_offset + 1) INTO of_topic, first_seq
+      FROM __SCHEMA__.__PREFIX___topic t
+      LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition p ON p.topic_id = t.id AND p.partition_id = $2
      WHERE t.topic_name = $1 AND t.kafka_deleted_at IS NULL AND $2 >= 0 AND $2 < t.partition_count;
     IF NOT FOUND THEN
         RAISE EXCEPTION 'partition % of topic "%" does not exist', $2, $1 USING ERRCODE = 'undefined_object';
