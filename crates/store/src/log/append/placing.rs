@@ -78,7 +78,10 @@ impl Placing {
                 SequenceVerdict::Append => Placed::Write(placing.next_seq),
                 SequenceVerdict::Duplicate(stored) => Placed::Repeat(stored),
                 SequenceVerdict::OutOfOrder => Placed::OutOfOrder,
-                SequenceVerdict::TooEarly => Placed::TooEarly,
+                SequenceVerdict::TooEarly => {
+                    producers.count_too_early(header);
+                    Placed::TooEarly
+                }
                 SequenceVerdict::UnconfirmedGap => {
                     producers.await_retry(header);
                     Placed::TooEarly

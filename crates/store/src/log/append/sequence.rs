@@ -17,6 +17,10 @@ pub(super) const BATCHES_TO_RETAIN: usize = 5;
 /// After this a producer does not send a batch again (Kafka: `delivery.timeout.ms`), and what comes behind it is told so.
 const GIVEN_UP: Duration = Duration::from_secs(120);
 
+/// A producer retries from its oldest batch, and has at most five in flight. If this many later batches arrive without the
+/// awaited one, the producer has dropped it, or another gateway has stored it.
+const MAX_OVERTAKING_BATCHES: u8 = 10;
+
 /// Producers remembered per partition. One that falls out is read from the index again when it
 /// comes back, so this only bounds memory.
 const PRODUCERS_TO_RETAIN: usize = 4096;
@@ -115,6 +119,19 @@ struct Awaited {
     /// It had the verdict [`SequenceVerdict::UnconfirmedGap`].
     follows_gap: bool,
     since: Instant,
+    /// The batches with the verdict [`SequenceVerdict::TooEarly`] since then.
+    overtaken_by: u8,
+}
+
+impl Awaited {
+    fn new(batch: &BatchHeader, comes_again: bool) -> Self {
+        let (epoch, base_sequence) = (batch.producer_epoch, batch.base_sequence);
+        Self { epoch, base_sequence, comes_again, follows_gap: false, since: Instant::now(), overtaken_by: 0 }
+    }
+
+    fn will_be_retried(&self) -> bool {
+        self.comes_again && self.overtaken_by < MAX_OVERTAKING_BATCHES && self.since.elapsed() < GIVEN_UP
+    }
 }
 
 /// The producers of one partition. A producer that is absent is unknown, not new:
@@ -158,19 +175,22 @@ impl Producers {
         if self.entries.get(&batch.producer_id).is_some_and(Option::is_none) {
             self.entries.remove(&batch.producer_id); // to be learnt again, with this
         }
-        let (epoch, base_sequence) = (batch.producer_epoch, batch.base_sequence);
-        let first = Awaited { epoch, base_sequence, comes_again, follows_gap: false, since: Instant::now() };
+        let first = Awaited::new(batch, comes_again);
         let known = self.refused.entry(batch.producer_id).or_insert(first);
-        if known.epoch < batch.producer_epoch {
+        let is_earliest = known.epoch == first.epoch && ahead(first.base_sequence, known.base_sequence).is_none();
+        if known.epoch < first.epoch || is_earliest {
             *known = first;
         }
     }
 
     /// Records a batch with the verdict [`SequenceVerdict::UnconfirmedGap`].
     pub(super) fn await_retry(&mut self, batch: &BatchHeader) {
-        let (epoch, base_sequence) = (batch.producer_epoch, batch.base_sequence);
-        let awaited = Awaited { epoch, base_sequence, comes_again: true, follows_gap: true, since: Instant::now() };
-        self.refused.insert(batch.producer_id, awaited);
+        self.refused.insert(batch.producer_id, Awaited { follows_gap: true, ..Awaited::new(batch, true) });
+    }
+
+    /// Records a batch with the verdict [`SequenceVerdict::TooEarly`].
+    pub(super) fn count_too_early(&mut self, batch: &BatchHeader) {
+        self.refused.entry(batch.producer_id).and_modify(|awaited| awaited.overtaken_by += 1);
     }
 
     /// A batch is in the table: none before it is waited for. Not before, or what was sent behind a refused batch
@@ -224,9 +244,8 @@ impl Producers {
     ///
     /// A gap is accepted where the table has lost the batches before it (storage.md D6).
     fn gap(&self, entry: &ProducerEntry, batch: &BatchHeader) -> SequenceVerdict {
-        let awaited = self.refused.get(&batch.producer_id).filter(|first| {
-            first.comes_again && first.epoch == batch.producer_epoch && first.since.elapsed() < GIVEN_UP
-        });
+        let awaited = self.refused.get(&batch.producer_id);
+        let awaited = awaited.filter(|first| first.epoch == batch.producer_epoch && first.will_be_retried());
         let is_first = awaited.is_none_or(|first| ahead(batch.base_sequence, first.base_sequence).is_none());
         let is_retry = awaited.is_some_and(|first| first.follows_gap && first.base_sequence == batch.base_sequence);
         match entry.skipped_by(batch).filter(|_| is_first) {
@@ -310,6 +329,27 @@ mod tests {
         }
         assert_eq!(producers.check(&header(3, 21, 1)), SequenceVerdict::TooEarly);
         assert_eq!(producers.check(&header(3, 20, 1)), SequenceVerdict::Append);
+    }
+
+    #[test]
+    fn a_batch_that_failed_permanently_is_not_awaited() {
+        let mut producers = with_missing(MissingRecords { max_deleted: 0, was_recovered: true });
+        producers.refused(&header(3, 20, 1), true);
+        producers.refused(&header(3, 20, 1), false);
+        assert_eq!(producers.check(&header(3, 21, 1)), SequenceVerdict::UnconfirmedGap);
+    }
+
+    #[test]
+    fn a_batch_is_awaited_only_while_the_producer_retries_it() {
+        let mut producers = with_missing(MissingRecords { max_deleted: 0, was_recovered: true });
+        for later_batches in [4, 4, 4, MAX_OVERTAKING_BATCHES] {
+            producers.refused(&header(3, 20, 1), true);
+            for _ in 0..later_batches {
+                assert_eq!(producers.check(&header(3, 21, 1)), SequenceVerdict::TooEarly);
+                producers.count_too_early(&header(3, 21, 1));
+            }
+        }
+        assert_eq!(producers.check(&header(3, 21, 1)), SequenceVerdict::UnconfirmedGap);
     }
 
     #[test]
