@@ -57,6 +57,9 @@ class Node:
         with urllib.request.urlopen(f"http://{self.addresses[1]}/metrics") as response:
             return response.read().decode().splitlines()
 
+    def is_running(self):
+        return self.gateway.process.poll() is None
+
     def stop(self):
         self.gateway.__exit__()
 

@@ -56,7 +56,7 @@ class Postgres:
         with open(directory / "postgresql.conf", "a") as configuration:
             configuration.write("listen_addresses = '127.0.0.1'\nunix_socket_directories = ''\nfsync = off\n")
             configuration.write("wal_keep_size = 32MB\nshared_buffers = 32MB\nwal_writer_delay = 10s\n")
-            configuration.write("wal_level = logical\nwal_retrieve_retry_interval = 20ms\n")
+            configuration.write("wal_level = logical\nwal_retrieve_retry_interval = 20ms\nlog_min_duration_statement = 1s\n")
 
     def close(self):
         for directory in (self.data, self.copy):

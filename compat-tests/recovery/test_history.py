@@ -116,6 +116,9 @@ class History(Deployment):
             restore()
             self.windows.append((started, time.monotonic()))
             self.analyze_leases()
+            if self.has_two_hosts and name.startswith("dump") and not any(node.is_running() for node in self.nodes):
+                # The other host is down, so a starting gateway cannot know that this copy is the latest (docs/backup.md).
+                self.postgres.sql("SELECT {}_designate_primary()")
             time.sleep(0.5)
 
         for _ in range(1 + repeats):

@@ -57,17 +57,26 @@ class Traffic:
         counts = {writer: len(writes) for writer, writes in self.writes.items()}
 
         def acknowledged(writer):
-            for task in [*self.writers, *self.workers]:
-                if task.done():
-                    task.result()
             return next((write for write in self.writes[writer][counts[writer] :] if write.acknowledged), None)
 
         for writer in self.writes:
-            wait_for(f"the {writer} writer", lambda writer=writer: acknowledged(writer))
+            self.wait_for(f"the {writer} writer", lambda writer=writer: acknowledged(writer))
         values = [value for writer in self.WRITERS for value in acknowledged(writer).values]
-        wait_for("the pgQueue worker", lambda: all(value in self.received for value in values))
-        wait_for("the SQL worker", lambda: acknowledged("jobs").values[0] in self.finished_jobs)
+        for value in values:
+            self.wait_for(f"the pgQueue worker to receive {value!r}", lambda value=value: value in self.received)
+        self.wait_for("the SQL worker", lambda: acknowledged("jobs").values[0] in self.finished_jobs)
         return values
+
+    def wait_for(self, description, condition):
+        """Raises the exception of any client that fails meanwhile."""
+
+        def is_met():
+            for task in [*self.writers, *self.workers]:
+                if task.done():
+                    task.result()
+            return condition()
+
+        wait_for(description, is_met)
 
     def stop_writers(self):
         self.writers_stop.set()
@@ -120,6 +129,7 @@ class Traffic:
             except KafkaException as failure:
                 write.aborted |= failure.args[0].txn_requires_abort()
                 self.failed_transactions.append(failure.args[0])
+                print(time.strftime("%T"), "a transaction failed:", failure.args[0].name(), flush=True)
                 producer = None
 
     def reconnecting(self, connect, items, handle):
