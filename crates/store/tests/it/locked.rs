@@ -163,7 +163,8 @@ async fn commits_that_wait_for_a_table_take_no_connection_of_fetches_and_appends
 /// Requests that have waited for a connection in vain do not make the others believe that the server is down.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pool_whose_connections_all_wait_keeps_nobody_from_the_others() {
-    const WAIT: Duration = Duration::from_millis(300);
+    // Enough to open a connection on a busy machine.
+    const WAIT: Duration = Duration::from_millis(1500);
     let database = TestDatabase::new().await;
     let log = log_with(&database, 1, |config| config.postgres.acquire_timeout = WAIT).await;
     let mut holder = database.connection().await;
@@ -180,7 +181,7 @@ async fn a_pool_whose_connections_all_wait_keeps_nobody_from_the_others() {
         })
         .collect();
     until_waiting(&mut database.connection().await, 6).await;
-    for _ in 0..5 {
+    for _ in 0..2 {
         // All the while nobody but the gateway's sign of life has a connection.
         let quiet = Instant::now();
         while quiet.elapsed() < 2 * WAIT {

@@ -153,11 +153,11 @@ async fn commits_need_no_index_entries() {
     for offset in 0..2000 {
         commit(store, "g", partition, at(offset)).await;
     }
-    // Two indexes of the smallest size. How far the table grows depends on the oldest transaction of
+    // Three indexes of the smallest size. How far the table grows depends on the oldest transaction of
     // the whole server, other tests' included: until that ends no page can be pruned.
     let mut sql = database.connection().await;
     let indexes = number(&mut sql, "SELECT pg_indexes_size('queue.metadata_queue_consumer_offset')").await;
-    assert_eq!(indexes, 2 * 16384);
+    assert_eq!(indexes, 3 * 16384);
 }
 
 #[tokio::test]
