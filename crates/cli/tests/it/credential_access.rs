@@ -91,3 +91,21 @@ async fn a_role_that_cannot_serve_fails_the_check_with_no_migrate() {
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     assert!(text(&output.stdout).contains("missing     this role lacks a privilege for serving: GRANT"), "{output:?}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_owner_that_cannot_serve_fails_the_check() {
+    let queue = Installation::new(TestDatabase::empty().await, "queue");
+    queue.sql("CREATE ROLE owner# LOGIN PASSWORD 'secret'; CREATE SCHEMA queue AUTHORIZATION owner#").await;
+    let url = queue.database.url_as(&format!("owner{}", queue.name));
+    let run = |command| gateway(&[command, "--database-url", &url]).output().unwrap();
+    assert!(run("migrate").status.success() && run("check").status.success());
+    for (privilege, role) in
+        [("INSERT ON @message", "owner#"), ("EXECUTE ON FUNCTION pg_try_advisory_xact_lock(bigint)", "PUBLIC")]
+    {
+        queue.sql(&format!("REVOKE {privilege} FROM {role}")).await;
+        let output = run("check");
+        assert_eq!(output.status.code(), Some(1), "{output:?}");
+        assert!(text(&output.stdout).contains("missing     this role lacks a privilege for serving"), "{output:?}");
+        queue.sql(&format!("GRANT {privilege} TO {role}")).await;
+    }
+}

@@ -103,9 +103,12 @@ pub async fn check_setup(store: &Store, server: &ServerConfig) -> Result<SetupRe
 
 async fn check_privileges(store: &Store, server: &ServerConfig) -> Result<Vec<Finding>, StoreError> {
     let mut findings = Vec::new();
-    for grant in store.schema.missing_grants().await? {
-        // Without --no-migrate, this may be a monitoring role. `maintain` or pg_partman can create the time partitions.
-        let is_required = server.no_migrate && !grant.contains("kafka_add_time_partition");
+    let grants = store.schema.missing_grants().await?;
+    // A role that cannot register a gateway may be a monitoring role.
+    let is_gateway_role = server.no_migrate || !grants.iter().any(|grant| grant.contains("kafka_node TO"));
+    for grant in grants {
+        // `maintain` or pg_partman can create the time partitions.
+        let is_required = is_gateway_role && !grant.contains("kafka_add_time_partition");
         let label = if is_required { Label::Missing } else { Label::Warning };
         findings.push(label.of(format_args!("this role lacks a privilege for serving: {grant}")));
     }

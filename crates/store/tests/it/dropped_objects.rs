@@ -98,6 +98,16 @@ async fn every_lost_table_column_and_key_is_reported() {
         (drop_constraints("contype IN ('p', 'u') AND conname !~ 'migration'"), "has lost a unique key"),
         (drop_constraints("confdeltype = 'c'"), "has lost its foreign key"),
         (one("ALTER TABLE @message ADD CHECK (priority BETWEEN 0 AND 9)"), "rejects priority -1"),
+        (
+            one("CREATE FUNCTION skip() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'; \
+                 CREATE TRIGGER skip BEFORE INSERT ON @message FOR EACH ROW EXECUTE FUNCTION skip()"),
+            "discards acknowledged rows",
+        ),
+        (one("CREATE RULE skip AS ON INSERT TO @consumer_offset DO INSTEAD NOTHING"), "rule skip"),
+        (
+            one("CREATE PUBLICATION p FOR ALL TABLES; ALTER TABLE @consumer_offset REPLICA IDENTITY NOTHING"),
+            "without a replica identity",
+        ),
         (one("DELETE FROM @kafka_coordinator_slot WHERE slot = 7"), "rows of table"),
         (one("DELETE FROM @kafka_cluster"), "rows of table"),
     ] {

@@ -21,6 +21,9 @@ WITH declared AS MATERIALIZED (
     SELECT d.name, c.oid, c.relowner, CASE c.relkind WHEN 'S' THEN 'sequence' WHEN 'v' THEN 'view' ELSE 'table' END AS kind, c.relacl
       FROM (SELECT jsonb_array_elements_text($1::jsonb->'tables') UNION ALL SELECT name FROM views) d(name)
       JOIN pg_class c ON c.oid = to_regclass(d.name)
+), written AS (
+    SELECT to_regclass(d.relation)::oid AS oid FROM jsonb_to_recordset($1::jsonb->'columns') AS d(relation text)
+    UNION SELECT inhrelid FROM pg_inherits WHERE inhparent = to_regclass($2)
 )
 -- The body may call another function that is still missing.
 SELECT format('function %s %s', d.signature, CASE WHEN p.oid IS NULL THEN 'is missing' ELSE 'has a different definition' END) AS description,
@@ -87,6 +90,23 @@ SELECT format('trigger %I on %s calls the internal function %s', t.tgname, t.tgr
        false, format('DROP TRIGGER IF EXISTS %I ON %s.%I', t.tgname, c.relnamespace::regnamespace, c.relname)
   FROM functions f JOIN pg_trigger t ON t.tgfoid = f.oid JOIN pg_class c ON c.oid = t.tgrelid
  WHERE f.is_definer AND t.tgparentid = 0 AND NOT EXISTS (SELECT FROM triggers own WHERE own.oid = t.oid)
+UNION
+-- Type 7 is BEFORE INSERT FOR EACH ROW.
+SELECT format('trigger %I on %s can return NULL, which discards acknowledged rows; raise an exception instead',
+              t.tgname, t.tgrelid::regclass), true, NULL
+  FROM written w JOIN pg_trigger t ON t.tgrelid = w.oid JOIN pg_proc p ON p.oid = t.tgfoid
+ WHERE t.tgtype & 7 = 7 AND t.tgparentid = 0 AND t.tgenabled IN ('O', 'A') AND p.prosrc ~* '\mreturn\s+null\M'
+   AND t.tgfoid NOT IN (SELECT oid FROM functions) AND NOT EXISTS (SELECT FROM triggers own WHERE own.oid = t.oid)
+UNION
+SELECT format('rule %I on %s makes the gateway''s writes fail; drop it', r.rulename, r.ev_class::regclass), true, NULL
+  FROM written w JOIN pg_rewrite r ON r.ev_class = w.oid WHERE r.is_instead AND r.ev_type <> '1' AND r.ev_enabled IN ('O', 'A')
+UNION
+SELECT format('table %1$s is published without a replica identity, so updates and deletes fail; '
+              'run ALTER TABLE %1$s REPLICA IDENTITY DEFAULT', c.oid::regclass), true, NULL
+  FROM written w JOIN pg_class c USING (oid)
+ WHERE c.relreplident = 'n' AND c.relkind = 'r' AND c.relpersistence = 'p' AND EXISTS (
+        SELECT FROM pg_publication p WHERE (p.pubupdate OR p.pubdelete)
+           AND (p.puballtables OR p.oid IN (SELECT prpubid FROM pg_publication_rel WHERE prrelid = c.oid)))
 UNION
 -- Revoking a privilege on a table also revokes it on the columns.
 SELECT format('PUBLIC has %s privileges on %s %s', string_agg(DISTINCT a.privilege_type, ', '), r.kind, r.name),

@@ -24,4 +24,8 @@ SELECT format('GRANT EXECUTE ON FUNCTION %s TO %I', f.signature, current_user)
  WHERE (f.allows_public OR substr(split_part(f.signature, '(', 1), length($2::text) + 1)
             IN ('kafka_add_time_partition', 'kafka_recovery_epoch', 'kafka_recover', 'kafka_check_sequences'))
    AND NOT has_function_privilege(to_regprocedure(f.signature), 'EXECUTE')
+UNION ALL
+SELECT format('GRANT EXECUTE ON FUNCTION %s TO %I', f, current_user)
+  FROM unnest('{pg_advisory_xact_lock(bigint), pg_try_advisory_xact_lock(bigint)}'::regprocedure[]) f
+ WHERE NOT has_function_privilege(f, 'EXECUTE')
 ORDER BY 1
