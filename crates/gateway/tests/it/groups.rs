@@ -193,9 +193,18 @@ async fn while_another_process_has_the_slots_nobody_hears_no_offset() {
     store.cluster.keep_slots(node.instance, lease).await.unwrap();
     // A gateway is registered for longer than it has its slots, however slow this machine is.
     store.cluster.heartbeat_node(&node, lease).await.unwrap();
+    // The start can take longer than the lease.
+    let renewals = tokio::spawn(async move {
+        loop {
+            store.cluster.keep_slots(node.instance, lease).await.unwrap();
+            store.cluster.heartbeat_node(&node, lease).await.unwrap();
+            tokio::time::sleep(lease / 10).await;
+        }
+    });
 
     let gateway = TestGateway::start_on(database, |config| config.server.groups.coordinator_lease_ms = 3_000).await;
     let mut client = gateway.client().await;
+    renewals.abort();
     let deadline = Instant::now() + Duration::from_secs(20);
     let mut members_stayed = false;
     loop {
