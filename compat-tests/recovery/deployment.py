@@ -170,7 +170,8 @@ class Deployment(unittest.TestCase):
         self.postgres.sql("SELECT {}_send('t', 'k', convert_to(v, 'UTF8')) FROM unnest(%s) v", values)
 
     def queue(self):
-        url = f"{self.postgres.failover_url}&options=-csynchronous_commit%3Don"
+        # With both hosts, libpq would connect to a logical subscriber while the primary restarts.
+        url = f"postgres://postgres@127.0.0.1:{self.postgres.port}/app?options=-csynchronous_commit%3Don"
         return Queue(Context(url, "queue", "metadata_queue", None), self.partitions)
 
     def enqueue(self, values):
