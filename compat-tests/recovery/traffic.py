@@ -62,8 +62,7 @@ class Traffic:
         for writer in self.writes:
             self.wait_for(f"the {writer} writer", lambda writer=writer: acknowledged(writer))
         values = [value for writer in self.WRITERS for value in acknowledged(writer).values]
-        for value in values:
-            self.wait_for(f"the pgQueue worker to receive {value!r}", lambda value=value: value in self.received)
+        self.wait_for(f"the pgQueue worker to receive {values}", lambda: all(value in self.received for value in values))
         self.wait_for("the SQL worker", lambda: acknowledged("jobs").values[0] in self.finished_jobs)
         return values
 
