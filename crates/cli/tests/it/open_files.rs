@@ -10,7 +10,9 @@ use tokio::{
 
 use crate::process::GatewayProcess;
 
-const LIMIT: &str = "--nofile=256:256";
+/// Leaves 256 file descriptors beside 100 inherited ones. Those of the test process are closed first.
+const LIMITED: &str = r#"for fd in /dev/fd/*; do fd=${fd##*/}; ((fd < 3)) || exec {fd}<&-; done
+    for _ in {1..100}; do exec {fd}</dev/null; done; ulimit -n 356; exec "$0" "$@""#;
 
 /// The client if the gateway serves it; otherwise it has closed the connection.
 async fn served(gateway: &GatewayProcess) -> Option<Client> {
@@ -24,7 +26,7 @@ async fn served(gateway: &GatewayProcess) -> Option<Client> {
 async fn clients_beyond_the_limit_are_refused_and_all_others_served() {
     let _place = crate::AT_WORK.acquire_many(2).await;
     let database = TestDatabase::new().await;
-    let gateway = GatewayProcess::start_under(&["prlimit", LIMIT], database.url(), &[]);
+    let gateway = GatewayProcess::start_under(&["bash", "-c", LIMITED], database.url(), &[]);
     let clients: Vec<_> = join_all((0..400).map(|_| served(&gateway))).await;
     let mut clients: Vec<Client> = clients.into_iter().flatten().collect();
     assert!((130..250).contains(&clients.len()), "{} of 400 are served", clients.len());

@@ -7,6 +7,8 @@ use tracing::warn;
 /// What is open beside the connections to Postgres and to clients: standard streams, listeners, the runtime's
 /// own, a refused client until it is closed.
 const OTHERS: u64 = 22;
+/// The part of `OTHERS` that may be opened after the limit is computed.
+const OPENED_LATER: u64 = 12;
 /// A migration's, the lease's and the one that listens, beside those of `--db-max-connections`.
 const MORE_POSTGRES: u64 = 4;
 /// The socket to the server, and both ends of the driver's connection to the store's relay.
@@ -29,7 +31,10 @@ pub struct TooFewOpenFiles {
 /// # Errors
 /// [`TooFewOpenFiles`] if that is none.
 pub(crate) fn kafka_connections(kafka: u32, postgres: u32, http: u32) -> Result<u32, TooFewOpenFiles> {
-    let needed = (u64::from(postgres) + MORE_POSTGRES) * FILES_PER_POSTGRES + u64::from(http) + OTHERS;
+    // A parent process may have passed on any number of descriptors.
+    let open = std::fs::read_dir("/dev/fd").map_or(0, Iterator::count) as u64;
+    let others = OTHERS.max(open + OPENED_LATER);
+    let needed = (u64::from(postgres) + MORE_POSTGRES) * FILES_PER_POSTGRES + u64::from(http) + others;
     let wanted = needed + u64::from(kafka);
     let limit = raised(wanted);
     let Some(left) = limit.checked_sub(needed).filter(|left| *left > 0) else {
@@ -95,8 +100,7 @@ mod tests {
     #[test]
     fn connections_that_do_not_fit_are_cut_to_what_does() {
         assert_eq!(kafka_connections(10, 16, 32).unwrap(), 10);
-        let few = kafka_connections(1, u32::MAX, 32).unwrap_err().to_string();
-        let needed = (u64::from(u32::MAX) + MORE_POSTGRES) * FILES_PER_POSTGRES + 32 + OTHERS;
-        assert!(few.contains(&format!("needs {needed} file descriptors")), "{few}");
+        let few = kafka_connections(1, u32::MAX, 32).unwrap_err();
+        assert!(few.needed >= (u64::from(u32::MAX) + MORE_POSTGRES) * FILES_PER_POSTGRES + 32 + OTHERS, "{few}");
     }
 }
