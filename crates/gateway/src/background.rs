@@ -23,7 +23,7 @@ pub(crate) use ready::prepare;
 const FIRST_SLOTS: Duration = Duration::from_secs(2);
 
 /// What each gateway does for itself.
-const OWN: [Periodic<Shared>; 14] = [
+const OWN: [Periodic<Shared>; 15] = [
     Periodic {
         name: "check the PostgreSQL connection",
         period: |_| Duration::from_secs(2),
@@ -104,6 +104,17 @@ const OWN: [Periodic<Shared>; 14] = [
         turn: always,
         wake: never,
         run: |shared| Box::pin(async move { shared.schema_watch.check(&shared).await.map(|()| Next::InTime) }),
+    },
+    Periodic {
+        name: "check for stalled transactional producers",
+        period: |_| Duration::from_millis(500),
+        turn: always,
+        wake: never,
+        run: |shared| {
+            Box::pin(
+                async move { shared.stalled_producers.check(&shared.store.transactions).await.map(|()| Next::InTime) },
+            )
+        },
     },
     Periodic {
         name: "reload the TLS certificates",

@@ -20,6 +20,7 @@
 mod active_group;
 mod admin;
 mod clock;
+mod commit_order;
 mod consumer_protocol;
 mod environment;
 mod expire;
@@ -43,6 +44,7 @@ mod waiting;
 mod written;
 
 pub(crate) use self::{
+    commit_order::CommitSource,
     handle::Coordinator,
     inspect::{GroupView, MemberView},
 };

@@ -18,7 +18,6 @@ pub(crate) mod leader;
 mod registration;
 mod rejection;
 mod renew;
-mod stalled_lookups;
 mod tenure;
 
-pub(crate) use self::{handle::Membership, stalled_lookups::Lookup, tenure::OwnedSlots};
+pub(crate) use self::{handle::Membership, tenure::OwnedSlots};

@@ -22,6 +22,7 @@ pub(crate) mod records;
 mod schema_id;
 pub(crate) mod schemas;
 mod shared;
+pub(crate) mod stalled_producers;
 pub(crate) mod topic_creation;
 pub(crate) mod topic_details;
 pub(crate) mod topics;

@@ -77,5 +77,5 @@ pub use schema::{
 pub use security::{Acl, DelegationToken, ScramChange, ScramCredential, ScramLookup, Security};
 pub use store::Store;
 pub use transactions::{
-    DescribedTransaction, PendingOffsets, Producer, TransactionError, TransactionState, Transactions,
+    DescribedTransaction, OffsetWait, PendingOffsets, Producer, TransactionError, TransactionState, Transactions,
 };

@@ -12,7 +12,11 @@ use std::{
 };
 
 use kafka_protocol::{
-    messages::{AddOffsetsToTxnRequest, ApiVersionsRequest, FindCoordinatorRequest, MetadataRequest},
+    messages::{
+        AddOffsetsToTxnRequest, ApiVersionsRequest, FindCoordinatorRequest, GroupId, InitProducerIdRequest,
+        MetadataRequest, TopicName, TransactionalId, TxnOffsetCommitRequest,
+        txn_offset_commit_request::TxnOffsetCommitRequestTopic,
+    },
     protocol::StrBytes,
 };
 use rdkafka::{
@@ -27,7 +31,7 @@ use tokio::{task::block_in_place, time::sleep};
 
 use crate::{
     chaos_groups::{PATIENCE, wait},
-    cut_off::{coordinators, groups_of_node_1},
+    cut_off::coordinators,
     load::rounds,
     process::GatewayProcess,
     supervised::health,
@@ -57,11 +61,11 @@ async fn transactional_loops_continue_through_restarts_and_crashes() {
     let loops: Vec<_> = (0..LOOPS).map(|number| CopyLoop::start(&bootstrap, number)).collect();
     progress(&loops, "the start").await;
 
-    // A rolling restart, a crash, and a crash with an immediate restart.
+    // A crash while producers have few connections, a rolling restart, and a crash with an immediate restart.
     for round in 0..rounds(5) as usize {
         let gateway = &mut gateways[round % 3];
         match round % 5 {
-            0..3 => assert!(block_in_place(|| gateway.terminate()).success()),
+            1..4 => assert!(block_in_place(|| gateway.terminate()).success()),
             _ => gateway.kill(),
         }
         if round % 5 != 4 {
@@ -145,28 +149,53 @@ async fn look_up_groups(gateway: SocketAddr, stops: Arc<AtomicBool>) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_librdkafka_clients_that_may_wait_for_a_crashed_coordinator_are_disconnected() {
-    let _place = crate::AT_WORK.acquire().await;
+async fn only_a_librdkafka_producer_with_missing_offsets_is_disconnected_until_it_sends_them() {
     let database = TestDatabase::new().await;
-    let mut gateways = [1, 2].map(|node_id| start(&database, node_id));
-    let (mut one, mut two) = (connect(&gateways[0], "test").await, connect(&gateways[1], "test").await);
-    let [group] = groups_of_node_1(&mut one, &mut two).await;
-    gateways[0].kill();
-    let mut clients = Vec::new();
-    for software in ["librdkafka", "apache-kafka-java"] {
-        let (mut finding, mut adding) = (connect(&gateways[1], software).await, connect(&gateways[1], software).await);
-        let find = FindCoordinatorRequest::default().with_key(StrBytes::from_string(group.clone()));
-        assert_eq!(finding.call(2, find).await.node_id.0, 1);
-        adding.call(0, AddOffsetsToTxnRequest::default()).await;
-        clients.extend([finding, adding]);
-    }
-    let (stalled, others) = clients.split_at_mut(2);
-    for client in stalled {
-        client.wait_closed().await;
-    }
-    for client in others {
+    let gateway = start(&database, 1);
+    coordinators(database.url(), 1).await;
+    let mut others = vec![connect(&gateway, "librdkafka").await];
+    others[0].call(2, FindCoordinatorRequest::default().with_key("group".into())).await;
+    others.push(add_offsets(&gateway, "apache-kafka-java", "java").await.0);
+    let (slow_to_commit, offsets) = add_offsets(&gateway, "librdkafka", "slow").await;
+    commit_offsets(&mut others[0], offsets).await;
+    others.push(slow_to_commit);
+
+    let (mut stalled, offsets) = add_offsets(&gateway, "librdkafka", "stalled").await;
+    stalled.wait_closed().await;
+    connect(&gateway, "librdkafka").await.wait_closed().await;
+    commit_offsets(&mut others[0], offsets).await;
+
+    // A producer whose transaction coordinator has crashed moves to another gateway.
+    let mut crashing = start(&database, 2);
+    add_offsets(&crashing, "librdkafka", "moved").await;
+    crashing.kill();
+    others[0].call(2, FindCoordinatorRequest::default().with_key("moved".into()).with_key_type(1)).await;
+    connect(&gateway, "librdkafka").await.wait_closed().await;
+    for client in &mut others {
         client.call(0, ApiVersionsRequest::default()).await;
     }
+}
+
+/// Begins a transaction with AddOffsetsToTxn. Returns the connection and the request that would follow.
+async fn add_offsets(
+    gateway: &GatewayProcess,
+    software: &'static str,
+    id: &'static str,
+) -> (Client, TxnOffsetCommitRequest) {
+    let (mut client, id) = (connect(gateway, software).await, TransactionalId(id.into()));
+    let init = InitProducerIdRequest::default().with_transactional_id(Some(id.clone()));
+    let producer = client.call(4, init.with_transaction_timeout_ms(600_000)).await;
+    let (producer_id, epoch, group) = (producer.producer_id, producer.producer_epoch, GroupId("group".into()));
+    let add = AddOffsetsToTxnRequest::default().with_transactional_id(id.clone()).with_group_id(group.clone());
+    assert_eq!(client.call(0, add.with_producer_id(producer_id).with_producer_epoch(epoch)).await.error_code, 0);
+    let topic = TxnOffsetCommitRequestTopic::default().with_name(TopicName("input".into()));
+    let offsets = TxnOffsetCommitRequest::default().with_transactional_id(id).with_group_id(group);
+    let offsets = offsets.with_topics(vec![topic.with_partitions(vec![Default::default()])]);
+    (client, offsets.with_producer_id(producer_id).with_producer_epoch(epoch))
+}
+
+async fn commit_offsets(client: &mut Client, offsets: TxnOffsetCommitRequest) {
+    wait("the offsets", async || client.call(2, offsets.clone()).await.topics[0].partitions[0].error_code == 0).await;
 }
 
 async fn connect(gateway: &GatewayProcess, software: &'static str) -> Client {

@@ -3,6 +3,7 @@
 
 use kafka_protocol::messages::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 use store::Producer;
+use tokio::time::Instant;
 use wire::ErrorCode;
 
 use super::transaction_code::transaction_code;
@@ -26,8 +27,12 @@ pub(super) async fn handle(
         return Ok(error_response(version, request, ErrorCode::InvalidRequest));
     }
     let producer = Producer { id: request.producer_id.0, epoch: request.producer_epoch };
+    let received = Instant::now();
     let code = match ctx.shared.store.transactions.add_partitions(&request.transactional_id, producer, &[]).await {
-        Ok(()) => ErrorCode::None,
+        Ok(()) => {
+            ctx.shared.stalled_producers.expect_offsets(&ctx.session, &request.transactional_id, received);
+            ErrorCode::None
+        }
         Err(error) => transaction_code(ctx, version >= FENCED, &error),
     };
     Ok(error_response(version, request, code))

@@ -9,6 +9,7 @@ use wire::ErrorCode;
 use crate::{
     acl::{Client, Operation, Resolved},
     authentication::Session,
+    coordinator::CommitSource,
     error::{ApiError, store_error_code},
     fetch_session::FetchSessionCache,
     net::{budget::AnswerMemory, request::Api},
@@ -53,6 +54,10 @@ impl RequestContext {
     /// The principal on whose behalf operations run.
     pub(crate) fn caller(&self) -> Caller<'_> {
         Caller { shared: &self.shared, session: &self.session, api: self.api.name, unavailable: self.api.unavailable }
+    }
+
+    pub(crate) fn commit_source(&self) -> CommitSource<'_> {
+        CommitSource { connected_at: self.session.connected_at, disconnected: &self.disconnected }
     }
 
     /// To ask what the client may do.

@@ -97,6 +97,10 @@ fn coordinator(ctx: &RequestContext, key_type: i8, key: &str) -> Result<Broker, 
             Ok(node) => Broker::new(ctx, &node).ok_or(ErrorCode::CoordinatorNotAvailable),
             Err(_) => Ok(running_gateway(ctx)),
         },
+        TRANSACTION => {
+            ctx.shared.stalled_producers.adopt(&ctx.session, key);
+            Ok(running_gateway(ctx))
+        }
         _ => Ok(running_gateway(ctx)),
     }
 }

@@ -65,7 +65,7 @@ pub(super) async fn handle(
     if version >= TRACKS_EPOCHS && commit.generation >= 0 {
         rewind_truncated(ctx, &request.group_id, &mut offsets).await?;
     }
-    let committed = ctx.shared.coordinator.commit(&request.group_id, &commit, &offsets).await;
+    let committed = ctx.shared.coordinator.commit(&request.group_id, &commit, &offsets, ctx.commit_source()).await;
     // Partitions that do not exist or are not authorized keep their own error when the group rejects the commit.
     let committed = match committed {
         Err(ApiError::Code(code)) => Err(code),

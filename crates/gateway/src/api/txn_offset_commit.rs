@@ -101,7 +101,7 @@ async fn keep(
     {
         return Ok(Err(error));
     }
-    ctx.shared.coordinator.commit_later(commit, pending).await
+    ctx.shared.coordinator.commit_later(commit, pending, ctx.commit_source()).await
 }
 
 pub(super) fn error_response(

@@ -7,7 +7,7 @@ use std::{
     sync::{Arc, Mutex, OnceLock, PoisonError},
 };
 
-use tokio::sync::Semaphore;
+use tokio::{sync::Semaphore, time::Instant};
 
 use crate::{
     authentication::Login,
@@ -23,6 +23,7 @@ const MAX_SOFTWARE: usize = 64;
 #[derive(Debug)]
 pub(crate) struct Session {
     pub(crate) peer: SocketAddr,
+    pub(crate) connected_at: Instant,
     pub(crate) listener: Arc<Listener>,
     pub(crate) login: Login,
     /// Held until it is known who the client is.
@@ -83,7 +84,15 @@ impl Session {
     /// A client that has not said who it is. `newcomer`: its place among these.
     pub(crate) fn new(peer: SocketAddr, listener: Arc<Listener>, newcomer: Option<Place>) -> Self {
         let (login, principal, software) = Default::default();
-        Self { peer, listener, login, newcomer: Mutex::new(newcomer), principal, software }
+        Self {
+            peer,
+            connected_at: Instant::now(),
+            listener,
+            login,
+            newcomer: Mutex::new(newcomer),
+            principal,
+            software,
+        }
     }
 
     pub(crate) fn principal(&self) -> &Principal {

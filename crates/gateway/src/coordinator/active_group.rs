@@ -12,7 +12,7 @@ use tokio::{
     time::Instant,
 };
 
-use super::waiting::Waiting;
+use super::{commit_order::CommitOrder, waiting::Waiting};
 
 /// A group with members, or one that a request is about to use.
 #[derive(Debug)]
@@ -35,6 +35,7 @@ pub(super) struct ActiveState {
     /// When a write last failed.
     pub(super) failed_at: Option<Instant>,
     pub(super) waiting: Waiting,
+    pub(super) commit_order: CommitOrder,
     /// Not in the map of its slot any more: a request that waited for the mutex looks again.
     pub(super) is_dropped: bool,
 }
@@ -57,8 +58,15 @@ impl ActiveGroup {
     ) -> Arc<Self> {
         let (wake, _) = watch::channel(group.wake_at().map_or(Wake::Never, Wake::At));
         let is_share_group = AtomicBool::new(group.group_type() == GroupType::Share);
-        let state =
-            ActiveState { group, saved, revision, failed_at: None, waiting: Waiting::default(), is_dropped: false };
+        let state = ActiveState {
+            group,
+            saved,
+            revision,
+            failed_at: None,
+            waiting: Waiting::default(),
+            commit_order: CommitOrder::default(),
+            is_dropped: false,
+        };
         Arc::new(Self { id: id.to_owned(), state: Arc::new(Mutex::new(state)), wake, is_share_group })
     }
 

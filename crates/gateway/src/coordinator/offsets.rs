@@ -12,7 +12,7 @@ use store::{
 };
 use wire::ErrorCode;
 
-use super::{handle::Coordinator, lock::LockedGroup};
+use super::{commit_order::CommitSource, handle::Coordinator, lock::LockedGroup};
 use crate::error::ApiError;
 
 impl Coordinator {
@@ -23,8 +23,9 @@ impl Coordinator {
         group_id: &str,
         request: &CommitRequest,
         offsets: &BTreeMap<PartitionKey, NewOffset>,
+        source: CommitSource<'_>,
     ) -> Result<BTreeMap<PartitionKey, Committed>, ApiError> {
-        let locked = self.lock_for_commit(group_id, request).await?;
+        let locked = self.lock_for_commit(group_id, request, source).await?;
         self.store_offsets(&locked, request, offsets).await
     }
 
@@ -33,8 +34,9 @@ impl Coordinator {
         self: &Arc<Self>,
         request: &CommitRequest,
         pending: &PendingOffsets<'_>,
+        source: CommitSource<'_>,
     ) -> Result<Result<(), TransactionError>, ApiError> {
-        let locked = self.lock_for_commit(pending.group, request).await?;
+        let locked = self.lock_for_commit(pending.group, request, source).await?;
         let pending = PendingOffsets { slot: Some(locked.slot.lease), ..*pending };
         let keep = async { Ok::<_, StoreError>(self.store.transactions.keep_offsets(&pending).await) };
         match self.membership.within_lease(keep).await? {
@@ -51,6 +53,7 @@ impl Coordinator {
         self: &Arc<Self>,
         group_id: &str,
         request: &CommitRequest,
+        source: CommitSource<'_>,
     ) -> Result<LockedGroup, ApiError> {
         let mut locked = match absent::check_commit(request) {
             Ok(()) => self.lock_or_make(group_id).await?,
@@ -64,6 +67,10 @@ impl Coordinator {
             },
         };
         locked.state.group.check_commit(self.clock.now(), request)?;
+        let generation = locked.state.group.generation();
+        if !locked.state.commit_order.admit(generation, &request.member_id, source) {
+            return Err(ErrorCode::CoordinatorNotAvailable.into());
+        }
         Ok(locked)
     }
 

@@ -5,10 +5,7 @@ use tokio::sync::watch;
 use uuid::Uuid;
 use wire::ErrorCode;
 
-use super::{
-    stalled_lookups::WokenProducers,
-    tenure::{OwnedSlots, Tenure},
-};
+use super::tenure::{OwnedSlots, Tenure};
 use crate::{authentication::Listener, config::ServerConfig};
 
 /// This gateway among all gateways of the tables.
@@ -26,7 +23,6 @@ pub(crate) struct Membership {
     pub(super) rejects_clients: watch::Sender<bool>,
     /// The other gateways may not list this one as a broker yet.
     pub(super) is_joining: watch::Sender<bool>,
-    pub(super) woken_producers: WokenProducers,
 }
 
 impl fmt::Debug for Membership {
@@ -55,7 +51,6 @@ impl Membership {
             cut_off: watch::Sender::new(false),
             rejects_clients: watch::Sender::new(false),
             is_joining: watch::Sender::new(true),
-            woken_producers: WokenProducers::default(),
         })
     }
 

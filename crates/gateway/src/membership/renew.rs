@@ -38,11 +38,8 @@ impl Membership {
         let lease_end = (!is_alone).then_some(lease_end);
         self.tenure.send_modify(|tenure| {
             let rejoin_end = if was_cut_off { Some(Instant::now() + self.lease) } else { tenure.rejoin_end };
-            let is_missing = |known: &Node| nodes.iter().all(|node| node.instance != known.instance);
-            let has_departure = if tenure.is_loading() { !is_alone } else { tenure.nodes.iter().any(is_missing) };
-            let last_departure = if has_departure { Some(Instant::now()) } else { tenure.last_departure };
             let slots = Some(Arc::new(slots));
-            *tenure = Tenure { slots, owned, nodes, in_conflict, lease_end, rejoin_end, last_departure };
+            *tenure = Tenure { slots, owned, nodes, in_conflict, lease_end, rejoin_end };
             if self.cut_off.send_if_modified(std::mem::take) {
                 info!("coordinator lease renewed");
             }

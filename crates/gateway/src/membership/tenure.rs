@@ -21,8 +21,6 @@ pub(crate) struct Tenure {
     pub(super) lease_end: Option<Instant>,
     /// One lease after the renewal that followed an expiry. Until then, other gateways may still be claiming slots.
     pub(super) rejoin_end: Option<Instant>,
-    /// When another gateway last left the cluster. A gateway that joins others assumes that one has just left.
-    pub(super) last_departure: Option<Instant>,
 }
 
 /// The slots of this gateway at one moment.
@@ -70,7 +68,7 @@ impl Tenure {
     }
 
     /// The slot of a group, whichever gateway owns it.
-    pub(super) fn slot(&self, group_id: &str) -> Option<Slot> {
+    fn slot(&self, group_id: &str) -> Option<Slot> {
         let slots = self.slots.as_ref()?;
         let number = slots.of_group(group_id);
         slots.slots.iter().find(|slot| slot.slot == number).copied()

@@ -6,7 +6,7 @@ use registry::Registry;
 use store::{Store, StoreError};
 use tokio::sync::Notify;
 
-use super::produce::SchemaWatch;
+use super::{produce::SchemaWatch, stalled_producers::StalledProducers};
 use crate::{
     acl::{Authorizer, Resolver},
     authentication::{Authenticator, Listener},
@@ -34,6 +34,7 @@ pub(crate) struct Shared {
     pub(crate) metrics: Metrics,
     pub(crate) registry: Registry,
     pub(crate) schema_watch: SchemaWatch,
+    pub(crate) stalled_producers: StalledProducers,
 }
 
 /// How clients connect and authenticate.
@@ -82,6 +83,7 @@ impl Shared {
             resolver: Resolver::new(store.clone()),
             registry: Registry::new(store.registry.clone()),
             schema_watch: SchemaWatch::default(),
+            stalled_producers: StalledProducers::default(),
             readiness: Readiness::default(),
             authorizer,
             coordinator,

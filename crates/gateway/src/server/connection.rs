@@ -14,7 +14,6 @@
 
 mod activity;
 mod answers;
-mod lookup;
 mod mute;
 mod pace;
 mod requests;
@@ -36,12 +35,15 @@ use tracing::{debug, field, warn};
 use self::{
     activity::Activity,
     answers::Answers,
-    lookup::LookupWatch,
     mute::Mute,
     requests::{End, Requests},
     state::{Connection, Pending},
 };
-use crate::{api::ApiSessions, authentication::Session, operations::Shared};
+use crate::{
+    api::ApiSessions,
+    authentication::Session,
+    operations::{Shared, stalled_producers::ConnectionRole},
+};
 
 /// Until a client of a listener with SASL has logged in.
 const LOGIN_TIME: Duration = Duration::from_secs(30);
@@ -58,7 +60,7 @@ pub(crate) async fn serve(
     let _open = shared.metrics.connections.open(session.clone());
     let (stop, activity, mute) = (CancellationToken::new(), Activity::new(), Mute::default());
     let connection =
-        Connection { session, stop, activity, mute, lookup: LookupWatch::default(), shared: shared.clone(), sessions };
+        Connection { session, stop, activity, mute, role: ConnectionRole::default(), shared: shared.clone(), sessions };
     let (queue, pending) = mpsc::channel(shared.config.limits.max_pipelined_requests as usize);
     let halves = async {
         tokio::join!(
@@ -96,7 +98,7 @@ async fn read(connection: &Connection, input: impl AsyncRead + Unpin, queue: mps
         () = no_login(&connection.session) => End::Refused(format!("authentication timed out after {LOGIN_TIME:?}")),
         () = shared.shutdown.draining() => End::Draining,
         () = shared.membership.rejecting_clients() => End::CutOff,
-        () = connection.lookup.stalled(&shared.membership) => End::StalledLookup,
+        () = shared.stalled_producers.needs_closing(&connection.role, &connection.session) => End::StalledLookup,
         () = connection.stop.cancelled() => End::Gone,
     };
     report(connection, end);

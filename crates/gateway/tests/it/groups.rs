@@ -17,7 +17,7 @@ use crate::{
     group_requests::{
         ASSIGNMENT, commit, committed, fast, fetched, group, heartbeat, join, joined, sync, text, with_topic,
     },
-    samples::{metadata, topic_name},
+    samples::{fetch, metadata, topic_name},
 };
 
 #[tokio::test(flavor = "multi_thread")]
@@ -102,6 +102,35 @@ async fn two_members_rebalance_and_the_second_waits_for_the_first() {
     let waiting = two.send(5, sync(5, "g", &second)).await;
     assert_eq!(one.call(5, sync(5, "g", &rejoined)).await.error_code, 0);
     assert_eq!(two.receive(waiting).await.assignment, ASSIGNMENT);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_commit_left_on_a_closed_connection_does_not_replace_a_later_one() {
+    let gateway = TestGateway::start_with(fast).await;
+    let mut client = with_topic(&gateway).await;
+    for (id, reconnects, expected) in [("reconnected", true, 237), ("closed", false, 234)] {
+        let mut old = gateway.client().await;
+        let member = joined(&mut old, 9, id).await;
+        assert_eq!(old.call(5, sync(5, id, &member)).await.error_code, 0);
+        let at = |offset| {
+            commit(id, "orders", offset).with_generation_id_or_member_epoch(1).with_member_id(member.member_id.clone())
+        };
+        // The Fetch holds back the later requests until the connection closes.
+        let _ = old.send(12, fetch("orders", 0, 600_000)).await;
+        let _ = old.send(9, at(234)).await;
+        let marker = format!("{id}-done");
+        let _ = old.send(9, commit(&marker, "orders", 1)).await;
+        if reconnects {
+            assert_eq!(committed(&gateway.client().await.call(9, at(237)).await), 0);
+        }
+        drop(old);
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while fetched(&mut client, 9, &marker, "orders").await.1 != 1 {
+            assert!(Instant::now() < deadline, "the remaining requests were not handled");
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        assert_eq!(fetched(&mut client, 9, id, "orders").await.1, expected, "{id}");
+    }
 }
 
 /// Whoever waits in JoinGroup and loses the connection is no member for ever.

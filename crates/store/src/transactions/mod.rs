@@ -15,5 +15,5 @@ mod statements;
 pub(crate) use handle::Ended;
 pub use handle::{DescribedTransaction, Transactions};
 pub(crate) use members::{Claim, Members, Refusal, Written};
-pub use offsets::PendingOffsets;
+pub use offsets::{OffsetWait, PendingOffsets};
 pub use rules::{Producer, TransactionError, TransactionState};

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use sqlx::{Row, postgres::PgRow};
+use tokio::time::Instant;
 
 use super::{
     end::End,
@@ -28,6 +29,15 @@ pub struct PendingOffsets<'a> {
     pub offsets: &'a BTreeMap<PartitionKey, NewOffset>,
     /// They are kept only while the gateway has this slot.
     pub slot: Option<SlotLease>,
+}
+
+/// A transaction that is expected to receive offsets.
+#[derive(Debug)]
+pub struct OffsetWait<'a> {
+    pub transactional_id: &'a str,
+    /// The transaction had begun by then.
+    pub begun_by: Instant,
+    pub expected_since: Instant,
 }
 
 impl Transactions {
@@ -78,6 +88,21 @@ impl Transactions {
         let group = self.db.encoding(&mut connection).await?.stored(group);
         let rows = self.statements.pending_offsets().bind(group).fetch_all(&mut *connection).await?;
         rows.iter().map(|row| Ok(PartitionKey::read(row)?)).collect()
+    }
+
+    /// Returns the IDs of the transactions that are still ongoing and have not received the expected offsets.
+    ///
+    /// # Errors
+    /// If the statement fails.
+    pub async fn lacking_offsets(&self, waits: &[OffsetWait<'_>]) -> Result<HashSet<String>, StoreError> {
+        let mut connection = self.db.acquire_for_coordination().await?;
+        let ids = self.db.encoding(&mut connection).await?.all_stored(waits.iter().map(|wait| wait.transactional_id));
+        let age = |at: Instant| at.elapsed().as_micros() as i64;
+        let ages = waits.iter().map(|wait| (age(wait.begun_by), age(wait.expected_since)));
+        let (begun, expected): (Vec<i64>, Vec<i64>) = ages.unzip();
+        let statement = self.statements.lacking_offsets().bind(ids).bind(begun).bind(expected);
+        let rows = statement.fetch_all(&mut *connection).await?;
+        rows.iter().map(|row| Ok(original(row.try_get("transactional_id")?))).collect()
     }
 
     /// Queues the statements that remove a transaction's pending offsets, which are the rows of `kept_offsets`. If it

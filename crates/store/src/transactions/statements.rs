@@ -129,6 +129,15 @@ statements! {
             leader_epoch = excluded.leader_epoch, metadata = excluded.metadata, kept_at = now() RETURNING 1) \
         SELECT shared.*, fence.has_slot, EXISTS (SELECT FROM kept) AS is_kept FROM shared, fence";
 
+    /// ($1 transactional ids, $2 and $3 ages in microseconds) → transactional_id of the ongoing transactions that are at least
+    /// as old as $2 and have no offset younger than $3.
+    lacking_offsets: "SELECT k.transactional_id \
+        FROM unnest($1::text[], $2::bigint[], $3::bigint[]) AS k(transactional_id, begun_us, expected_us) \
+        WHERE EXISTS (SELECT FROM {kafka_transaction} t WHERE t.transactional_id = k.transactional_id \
+          AND t.state = 'Ongoing' AND t.started_at <= clock_timestamp() - k.begun_us * interval '1 microsecond' \
+          AND NOT EXISTS (SELECT FROM {kafka_transaction_offset} o WHERE o.producer_id = t.producer_id \
+            AND o.kept_at >= now() - k.expected_us * interval '1 microsecond' OFFSET 0) OFFSET 0)";
+
     /// ($1 producer id) → consumer_group, topic_id, partition_id, kafka_offset, leader_epoch, metadata, is_old: the group has
     /// committed there since, and has_acked: pgQueue workers of the group have acknowledged leases.
     kept_offsets: "SELECT k.*, coalesce(o.kafka_committed_at > k.kept_at, false) AS is_old, \

@@ -229,7 +229,7 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
             return Ok(pending(0, Box::pin(ready(reply)), usage, answer, Span::none()));
         }
         let request = wire::decode_request(api.key, version, body).map_err(|error| refuse(&error))?;
-        self.connection.lookup.observe(&request, session, &shared.membership);
+        shared.stalled_producers.observe(&self.connection.role, &request);
         let span = span::begin(api, version, header.client_id.as_deref(), session, &request);
         let ctx = RequestContext {
             shared: shared.clone(),

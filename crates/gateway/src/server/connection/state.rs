@@ -7,12 +7,12 @@ use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 use tracing::Span;
 
-use super::{activity::Activity, lookup::LookupWatch, mute::Mute};
+use super::{activity::Activity, mute::Mute};
 use crate::{
     api::{Api, ApiSessions, Reply},
     authentication::Session,
     net::budget::{AnswerMemory, Arriving},
-    operations::Shared,
+    operations::{Shared, stalled_producers::ConnectionRole},
     quotas::Usage,
 };
 
@@ -24,7 +24,7 @@ pub(super) struct Connection {
     pub(super) stop: CancellationToken,
     pub(super) activity: Activity,
     pub(super) mute: Mute,
-    pub(super) lookup: LookupWatch,
+    pub(super) role: ConnectionRole,
 }
 
 impl Connection {
