@@ -132,6 +132,14 @@ impl Client {
         self.stream.write_all(bytes).await
     }
 
+    /// Closes the sending direction. Responses can still be read.
+    ///
+    /// # Errors
+    /// If the connection is closed.
+    pub async fn stop_sending(&mut self) -> io::Result<()> {
+        self.stream.shutdown().await
+    }
+
     /// The next frame without its length, or `None` when the gateway has closed the connection.
     ///
     /// # Errors

@@ -170,7 +170,7 @@ impl StalledProducers {
                 return;
             }
         }
-        pending().await
+        pending::<()>().await;
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<String, Watched>> {

@@ -115,20 +115,15 @@ async fn a_commit_left_on_a_closed_connection_does_not_replace_a_later_one() {
         let at = |offset| {
             commit(id, "orders", offset).with_generation_id_or_member_epoch(1).with_member_id(member.member_id.clone())
         };
-        // The Fetch holds back the later requests until the connection closes.
-        let _ = old.send(12, fetch("orders", 0, 600_000)).await;
-        let _ = old.send(9, at(234)).await;
-        let marker = format!("{id}-done");
-        let _ = old.send(9, commit(&marker, "orders", 1)).await;
+        // The Fetch holds back the commit until the connection closes.
+        let waiting = old.send(12, fetch("orders", 1, 600_000)).await;
+        let delayed = old.send(9, at(234)).await;
         if reconnects {
             assert_eq!(committed(&gateway.client().await.call(9, at(237)).await), 0);
         }
-        drop(old);
-        let deadline = Instant::now() + Duration::from_secs(60);
-        while fetched(&mut client, 9, &marker, "orders").await.1 != 1 {
-            assert!(Instant::now() < deadline, "the remaining requests were not handled");
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
+        old.stop_sending().await.unwrap();
+        old.receive(waiting).await;
+        assert_eq!(committed(&old.receive(delayed).await), if reconnects { 15 } else { 0 }, "{id}");
         assert_eq!(fetched(&mut client, 9, id, "orders").await.1, expected, "{id}");
     }
 }

@@ -5,8 +5,7 @@ use std::{sync::Arc, time::Duration};
 use bytes::{Buf, Bytes};
 use kafka_protocol::{
     messages::{
-        ApiKey, ApiVersionsRequest, FindCoordinatorRequest, MetadataRequest, ProduceRequest, TopicName,
-        metadata_request::MetadataRequestTopic,
+        ApiKey, ApiVersionsRequest, FindCoordinatorRequest, ProduceRequest, TopicName,
         produce_request::{PartitionProduceData, TopicProduceData},
     },
     protocol::StrBytes,
@@ -121,8 +120,9 @@ async fn nothing_is_read_behind_a_request_that_changes_the_session() {
 async fn other_requests_are_read_while_one_is_answered() {
     let (client, _served) = connect(64);
     let (_answers, mut requests) = tokio::io::split(client);
-    let named = |name: &str| MetadataRequestTopic::default().with_name(Some(TopicName(name.to_owned().into())));
-    let many = MetadataRequest::default().with_topics(Some((0..50).map(|n| named(&format!("t{n}"))).collect()));
-    requests.write_all(&encode(ApiKey::Metadata, 12, 1, many.into())).await.unwrap();
+    let keys = (0..50).map(|n| format!("g{n}").into()).collect();
+    let many =
+        encode(ApiKey::FindCoordinator, 4, 1, FindCoordinatorRequest::default().with_coordinator_keys(keys).into());
+    timeout(PATIENCE, requests.write_all(&many)).await.unwrap().unwrap();
     timeout(PATIENCE, requests.write_all(&produce(2, 100_000))).await.unwrap().unwrap();
 }
