@@ -58,7 +58,15 @@ impl Probe {
     /// # Errors
     /// The database cannot be queried.
     pub(crate) async fn measure(&self, running: RunningGateways) -> Result<Fit, StoreError> {
-        let limits = self.store.schema.connection_limits(self.wanted()).await?;
+        self.measure_with(&self.store, running).await
+    }
+
+    /// Uses the store of a running gateway, which may hold every connection that the limit allows.
+    ///
+    /// # Errors
+    /// The database cannot be queried.
+    pub(crate) async fn measure_with(&self, store: &Store, running: RunningGateways) -> Result<Fit, StoreError> {
+        let limits = store.schema.connection_limits(self.wanted()).await?;
         Ok(fit(self.store.config(), self.console, &limits, running))
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gateway::{Gateway, Handle, StartError, config::Config};
-use store::StoreError;
+use store::{Store, StoreError};
 use tracing::{info, warn};
 
 use crate::{
@@ -47,7 +47,7 @@ pub(crate) async fn run_with(
     if let (None, Some(probe)) = (&signal, pending_probe) {
         tokio::select! {
             received = signals.next() => signal = Some(received),
-            fit = Box::pin(measure_when_available(probe)) => if fit != Fit::Fits {
+            fit = Box::pin(measure_when_available(probe, handle.store().clone())) => if fit != Fit::Fits {
                 // The size of a pool is fixed when it is created.
                 handle.shutdown().await;
                 handle = tokio::select! {
@@ -83,10 +83,10 @@ async fn start(mut config: Config, fit: Fit) -> Result<Handle, Failure> {
     Gateway::start(config).await.map_err(failure)
 }
 
-async fn measure_when_available(probe: Probe) -> Fit {
+async fn measure_when_available(probe: Probe, store: Store) -> Fit {
     loop {
         tokio::time::sleep(RETRY_INTERVAL).await;
-        if let Ok(fit) = probe.measure(RunningGateways::MayBeThisOne).await {
+        if let Ok(fit) = probe.measure_with(&store, RunningGateways::MayBeThisOne).await {
             return fit;
         }
     }

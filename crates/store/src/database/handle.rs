@@ -174,6 +174,12 @@ impl Database {
         }
     }
 
+    /// An open connection that is not in use. Never waits or connects.
+    pub(crate) fn try_acquire(&self) -> Option<PoolConnection<Postgres>> {
+        let pools = self.inner.primary.pools_now()?;
+        [&pools.reads, &pools.coordination, &pools.lease].into_iter().find_map(|pool| pool.try_acquire())
+    }
+
     /// Whether connections to the primary go through a connection pooler.
     pub(crate) fn is_pooled(&self) -> bool {
         self.inner.primary.pools_now().is_none_or(|pools| pools.server().is_pooled())

@@ -128,6 +128,11 @@ impl Pool {
         self.is_full() && self.given.lock().unwrap_or_else(PoisonError::into_inner).elapsed() > self.longest_use
     }
 
+    /// Never waits or connects.
+    pub(super) fn try_acquire(&self) -> Option<PoolConnection<Postgres>> {
+        self.connections.try_acquire()
+    }
+
     /// One that is not in use, unless it is the last. `false`: there is none.
     pub(super) async fn close_idle(&self) -> bool {
         if self.connections.size() < 2 {

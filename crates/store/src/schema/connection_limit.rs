@@ -22,6 +22,12 @@ impl Schema {
     /// # Errors
     /// The database cannot be queried.
     pub async fn connection_limits(&self, wanted: u32) -> Result<Vec<ConnectionLimit>, StoreError> {
+        // The store's own pools may have reached the limit.
+        if !self.db.is_pooled()
+            && let Some(mut connection) = self.db.try_acquire()
+        {
+            return server_limits(&mut connection).await;
+        }
         let mut connections = vec![self.db.connect_alone().await?];
         let limits = match self.db.is_pooled() {
             true => self.pooler_limit(&mut connections, wanted).await,

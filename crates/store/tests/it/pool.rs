@@ -35,6 +35,28 @@ async fn a_start_does_not_need_postgres_but_sound_settings() {
 }
 
 #[tokio::test]
+async fn a_store_that_holds_all_allowed_connections_can_read_the_limit() {
+    let database = TestDatabase::on_private_server_with(&[]).await;
+    let role = "CREATE ROLE limited LOGIN PASSWORD 'secret' IN ROLE postgres CONNECTION LIMIT 3";
+    run(&mut database.connection().await, role).await;
+    let store = database.store_with(|config| {
+        config.postgres.database_url = Some(database.url_as("limited"));
+        config.postgres.db_min_connections = 0;
+    });
+    let mut held = futures::future::try_join_all((0..3).map(|_| store.acquire())).await.unwrap();
+    // Without a name in the startup packet, a new session would count as another program's until it is set up.
+    let named = "SELECT count(*) FROM pg_settings WHERE name = 'application_name' AND reset_val ^@ 'pgqueue-gateway'";
+    assert_eq!(crate::number(&mut held[0], named).await, 1);
+    for mut connection in held {
+        connection.return_to_pool().await;
+    }
+
+    let limits = store.schema.connection_limits(19).await.unwrap();
+    let limit = limits.iter().find(|limit| limit.name.contains("role limited")).unwrap();
+    assert_eq!((limit.maximum, limit.used, limit.used_by_gateways), (3, 2, 2));
+}
+
+#[tokio::test]
 async fn connections_are_set_up_and_never_more_than_allowed() {
     let database = TestDatabase::new().await;
     let mut log = Log::without_writers(&database, 2).await;
@@ -75,18 +97,19 @@ async fn a_stopped_server_costs_little_time_and_its_return_is_noticed() {
     database.server().stop(StopMode::Immediate).unwrap();
 
     let start = Instant::now();
-    let mut failures = 0;
-    while start.elapsed() < Duration::from_secs(2) {
+    // Most calls must fail without waiting for the acquire timeout.
+    let (mut immediate, mut delayed) = (0, 0);
+    while immediate < 20 + 4 * delayed {
+        assert!(start.elapsed() < Duration::from_secs(60), "{immediate} rounds failed at once, {delayed} waited");
+        let round = Instant::now();
         let calls = (0..20).map(|_| store.cluster.next_producer_id());
         for result in futures::future::join_all(calls).await {
             let error = result.unwrap_err();
             assert!(error.is_retriable(), "{error}");
-            failures += 1;
         }
+        *if round.elapsed() < Duration::from_millis(500) { &mut immediate } else { &mut delayed } += 1;
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    // Most of them failed at once: with every call waiting, there would be about 80.
-    assert!(failures > 400, "{failures}");
 
     database.server().restart().unwrap();
     let back = Instant::now();

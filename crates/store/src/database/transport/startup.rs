@@ -18,8 +18,14 @@ use super::{
 };
 use crate::database::connection_string::{Address, SslMode, Target};
 
-/// The driver depends on these. Poolers accept them and reject most others (B103).
-const PARAMETERS: [(&str, &str); 3] = [("DateStyle", "ISO, MDY"), ("client_encoding", "UTF8"), ("TimeZone", "UTC")];
+/// Poolers accept these and reject most others (B103). The driver depends on the first three. The name identifies the
+/// session as a gateway's until it is set up.
+const PARAMETERS: [(&str, &str); 4] = [
+    ("DateStyle", "ISO, MDY"),
+    ("client_encoding", "UTF8"),
+    ("TimeZone", "UTC"),
+    ("application_name", "pgqueue-gateway startup"),
+];
 
 /// Returns a connection that has just received AuthenticationOk.
 pub(super) async fn connect(target: &Target) -> Result<Stream, ConnectError> {
