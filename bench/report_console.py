@@ -13,7 +13,7 @@ from report_tables import Run, cell, table
 def console_section(run: Run, sizes: Sizes) -> list[str]:
     return [
         """A Python client sends requests to the console's API on a keep-alive connection, without authentication. The times exclude a
-        browser's rendering. Ratios are medians of the rounds' ratios.""",
+        browser's rendering.""",
         *newest_page(run, sizes), *searches(run, sizes), *lists(run, sizes), *producers(run, sizes),
     ]
 

@@ -53,8 +53,7 @@ def network_delay_section(run: Run, sizes: Sizes) -> list[str]:
         consumer reads them through a new gateway process. The gateway connects to PostgreSQL directly or through a proxy. The proxy adds
         latency only: it does not limit the bandwidth, and TCP's congestion window does not see the delay.""",
         """The proxy competes with the servers for CPU time, which a real network does not. The ratio to the direct connection includes that
-        cost, and the ratio to the proxy without delay excludes it. Rates are in records per second, and ratios are medians of the rounds'
-        ratios.""",
+        cost, and the ratio to the proxy without delay excludes it. Rates are in records per second.""",
         table(["Operation", *paths.values(), "Ratio to direct", "Ratio to proxy without delay", "Proxy CPU (% of a core)"], rows),
         "The actual round-trip time of each path is the median time of `SELECT 1` in `pgbench`.",
         table(["Path", "Round trip (ms)"], [[title, number(run["extra"]["round_trip_ms"][path])] for path, title in paths.items()]),
@@ -69,7 +68,7 @@ def postgres_settings_section(run: Run, sizes: Sizes) -> list[str]:
     counters = {"PostgreSQL CPU (s)": "cpu_seconds", "WAL (MB)": "wal_mb", "Requested checkpoints": "checkpoints",
                 "`wal_buffers_full`": "wal_buffers_full"}
     return [
-        f"""The tuned servers have the [settings of the other sections](#machines). PostgreSQL {load.NEWEST_VERSION} is conda-forge's build,
+        f"""The tuned servers have the [settings of the other sections](#runs). PostgreSQL {load.NEWEST_VERSION} is conda-forge's build,
         with data checksums, which that version enables by default. One producer sends {sizes.bulk_rows_records:,} records of 100 bytes as
         rows and {sizes.bulk_batches_records:,} as batches, and then {sizes.bulk_large_records:,} records of 1,000 bytes in each format. The
         four parts follow each other without a pause, so a checkpoint that their WAL triggers affects the later parts.""",

@@ -1,4 +1,4 @@
-"""Assembles the benchmark page: the method, a section for each measured load, and the machines."""
+"""Assembles the benchmark page: the method, a section for each measured load, and the list of runs."""
 
 import statistics
 import textwrap
@@ -24,30 +24,23 @@ INTRODUCTION = [
     """Clients and servers share one machine and use loopback TCP, without TLS or replication. Unless a section says otherwise, the client
     is librdkafka with `acks=all` and `linger.ms=5`, records are 100 bytes and uncompressed, topics have four partitions, and the gateway
     stores rows.""",
-    f"""In each round the systems run one after another. Tables show the median of the rounds to three significant digits, and
-    [results.json](results.json) has every round. A dagger (†) marks a noisy value, whose highest round was more than {NOISY} times its
-    lowest. A dash ({MISSING}) means not measured.""",
+    f"""In each round the systems run one after another. Tables show the median of the rounds to three significant digits, and a ratio is
+    the median of the rounds' ratios. [results.json](results.json) has every round. A dagger (†) marks a noisy value, whose highest round
+    was more than {NOISY} times its lowest. A dash ({MISSING}) means not measured.""",
 ]
 
 
 def page(results: Results) -> str:
     runs = {load: results[load] for load in SECTIONS if load in results}
-    labels = {key: chr(ord("A") + index) for index, key in enumerate(dict.fromkeys(map(machine, runs.values())))}
     blocks = [*INTRODUCTION, comparability(runs)]
     for load, run in runs.items():
         title, content = SECTIONS[load]
-        method, *figures = content(run, QUICK if run.get("sizes") == "quick" else Sizes())
-        blocks += [f"## {title}", method, *figures, provenance(load, run, labels[machine(run)])]
-    blocks += ["## Machines", table(["Machine", "Hardware", "Linux", "PostgreSQL"],
-                                    [[label, *key] for key, label in labels.items()], align="---")]
-    for settings in dict.fromkeys(settings_of(run) for run in runs.values() if run["settings"]):
-        users = ", ".join(dict.fromkeys(labels[machine(run)] for run in runs.values() if settings_of(run) == settings))
-        blocks.append(f"PostgreSQL settings on {users}, unless a section names others or runs `pgqueue-gateway standalone`: {settings}.")
-    return "\n\n".join(wrap(block) for block in blocks if block) + "\n"
+        blocks += [f"## {title}", *content(run, QUICK if run.get("sizes") == "quick" else Sizes())]
+    return "\n\n".join(wrap(block) for block in [*blocks, *runs_section(runs)] if block) + "\n"
 
 
 def machine(run: Run) -> tuple[str, str, str]:
-    """Hardware, kernel and PostgreSQL version. Runs that agree on these share a label."""
+    """Hardware, kernel and PostgreSQL version."""
     return hardware(run), run["kernel"], run["postgres"].split()[0]
 
 
@@ -61,27 +54,44 @@ def comparability(runs: Results) -> str:
     common = statistics.mode(origins.values())
     others = [f'"{SECTIONS[load][0]}"' for load, origin in origins.items() if origin != common]
     if not others:
-        return f"**All results come from revision {common[0]} on one [machine](#machines).** Each section comes from a single run."
+        return f"**All results come from revision {common[0]} on one [machine](#runs).** Each section comes from a single run."
     if len(others) <= MAX_NAMED_EXCEPTIONS:
         names = f"{', '.join(others[:-1])} and {others[-1]}" if len(others) > 1 else others[0]
-        return f"""**All results except {names} come from revision {common[0]} on one [machine](#machines).** Each section
+        return f"""**All results except {names} come from revision {common[0]} on one [machine](#runs).** Each section
         comes from a single run. Do not compare the values of an exception with those of other sections."""
     revisions, machines = (len(set(values)) for values in zip(*origins.values()))
     return f"""**The results come from {revisions} revision{'s' * (revisions > 1)} on {machines} machine{'s' * (machines > 1)}, so compare
     values within a section.** Each section comes from a single run. Values from different sections are comparable only if they name the
-    same [machine](#machines) and revision."""
+    same [machine](#runs) and revision."""
 
 
-def provenance(load: str, run: Run, label: str) -> str:
-    text = f"Measured on machine {label}, with {hardware(run)}, on {run['at'].split()[0]}"
-    text += f" ({run['build']} build of revision {run['revision']})."
+def setup(run: Run) -> tuple[str, ...]:
+    """The machine, the build and the date. Runs that agree on these share a label."""
+    return *machine(run), f"{run['build']} build of {run['revision']}", run["at"].split()[0]
+
+
+def runs_section(runs: Results) -> list[str]:
+    """The command, the peak memory and the setup of each section."""
+    labels = {key: chr(ord("A") + index) for index, key in enumerate(dict.fromkeys(map(setup, runs.values())))}
+    rows = [[SECTIONS[load][0], f"`{arguments(load, run)}`", labels[setup(run)],
+             number(run["resident_mb"]) if "resident_mb" in run else MISSING] for load, run in runs.items()]
+    blocks = [
+        "## Runs",
+        "To repeat a section, run `make bench BENCH='ARGUMENTS'`, or `make soak-load SOAK='ARGUMENTS'` for the soak test.",
+        table(["Section", "Arguments", "Setup", "Peak gateway memory (MB)"], rows, align="---"),
+        table(["Setup", "Hardware", "Linux", "PostgreSQL", "Gateway", "Date"], [[label, *key] for key, label in labels.items()], "---"),
+    ]
+    for settings in dict.fromkeys(settings_of(run) for run in runs.values() if run["settings"]):
+        users = ", ".join(dict.fromkeys(labels[setup(run)] for run in runs.values() if settings_of(run) == settings))
+        blocks.append(f"PostgreSQL settings of {users}, unless a section names others or runs `pgqueue-gateway standalone`: {settings}.")
+    return blocks
+
+
+def arguments(load: str, run: Run) -> str:
     if load == "soak":
-        return f"{text} Command: `make soak-load SOAK='--minutes {run['seconds'] / 60:g}'`."
-    rounds = max(map(len, run["lanes"].values()))
+        return f"--minutes {run['seconds'] / 60:g}"
     quick = " --quick" if run["sizes"] == "quick" else ""
-    if "resident_mb" in run:
-        text += f" Peak gateway memory: {number(run['resident_mb'])} MB."
-    return f"{text} Command: `make bench BENCH='--loads {load} --rounds {rounds}{quick}'`."
+    return f"--loads {load} --rounds {max(map(len, run['lanes'].values()))}{quick}"
 
 
 def wrap(block: str) -> str:

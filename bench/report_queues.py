@@ -24,8 +24,8 @@ def sql_queue(run: Run, sizes: Sizes) -> list[str]:
         durable transaction and returns all columns to the client, a Go program based on pgx. All queues are in one database, which is
         vacuumed and analyzed after they are filled. A gateway is running, and the topics store rows.""",
         f"""The queues take turns for {sizes.queue_rounds} rounds, after one round of warm-up. A round has {sizes.queue_round_records:,}
-        records at {PER_CALL} per call and {sizes.queue_round_calls:,} at one per call. Ratios are medians of the rounds' ratios. The
-        run fails unless every record is received exactly once.""",
+        records at {PER_CALL} per call and {sizes.queue_round_calls:,} at one per call. The run fails unless every record is received
+        exactly once.""",
         """Until its table is vacuumed, pgmq's `read` passes over the index entries of deleted messages. Autovacuum has its default
         settings, so pgmq can slow down during the run. A second pgmq queue is vacuumed outside the measured time.""",
         table(["Queue", "Records per call", "Records/s", "Ratio to pgmq"], rows),

@@ -32,7 +32,7 @@ def schema_lookup(run: Run, sizes: Sizes) -> list[str]:
         on the same gateway's HTTP port. The client is a minimal Go program on one core, with {CONNECTIONS} keep-alive connections and one
         request in flight on each. It checks the status and body of every response.""",
         f"""The two requests take turns for {sizes.lookup_rounds} rounds of {sizes.lookup_round_seconds:g} seconds each, after one round of
-        warm-up. The ratio is the median of the rounds' ratios.""",
+        warm-up.""",
         table(["Request", *columns, "Ratio of rates"], rows),
     ]
 
@@ -48,7 +48,7 @@ def schema_registration(run: Run, sizes: Sizes) -> list[str]:
         `BACKWARD` compatibility with the previous version, which it has not cached.""",
         f"""The databases take turns for {sizes.registration_rounds} rounds of {sizes.round_registrations} registrations, after one round of
         warm-up. The new schemas are counted and deleted after each turn, so the registries keep their size. A round's value is its mean
-        response time, and ratios are medians of the rounds' ratios.""",
+        response time.""",
         table(["Stored schemas", *columns], [*rows, ["Ratio", *(ratio(run, metric, LARGE, SMALL) for metric in columns.values())]]),
     ]
 
@@ -66,7 +66,7 @@ def schema_validation(run: Run, sizes: Sizes) -> list[str]:
         timed, so the rates are not comparable with librdkafka's.""",
         f"""The topics take turns for {sizes.validation_rounds} rounds, and the two topics of a format swap places in every round. A turn
         has {sizes.validation_rows_records:,} records as rows or {sizes.validation_batches_records:,} as batches, after one unmeasured batch
-        per connection. A checkpoint runs every {ROUNDS_PER_CHECKPOINT} rounds, outside the measured time. Ratios are medians of the rounds'
-        ratios. The run fails unless every record is stored and only the validated topics reject a record without a schema ID.""",
+        per connection. A checkpoint runs every {ROUNDS_PER_CHECKPOINT} rounds, outside the measured time. The run fails unless every record
+        is stored and only the validated topics reject a record without a schema ID.""",
         table(["System", "Without validation (records/s)", "With validation (records/s)", "Ratio", "95% confidence interval"], rows),
     ]

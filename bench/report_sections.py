@@ -99,15 +99,17 @@ def round_trip(run: Run, sizes: Sizes) -> list[str]:
 
 
 def end_to_end(run: Run, sizes: Sizes) -> list[str]:
+    figures = lane_table(run, {"Records/s": "sent_per_s", "Median (ms)": "p50_ms", "p99 (ms)": "p99_ms",
+                               "Java median (ms)": "java_p50_ms", "Java p99 (ms)": "java_p99_ms"})
+    backlog = f"""A value is marked "backlog" if it exceeded {BACKLOG_MS:,} ms in any round. Such a value shows that the system was
+        overloaded for all or part of that round, and does not represent its normal latency."""
     return [
         f"""This is the time from the produce call until a member of a consumer group receives the record. The producer uses `linger.ms=0`
         and waits 1 ms between records, in a busy loop that occupies one core. After a warm-up, about {sizes.end_to_end_seconds} seconds
         are measured ({sizes.end_to_end_flush_seconds} for Kafka with fsync). The Java columns come from Kafka's `EndToEndLatency` tool,
         which sends {sizes.java_end_to_end_records:,} records to one partition, one at a time, and reports whole milliseconds.""",
-        lane_table(run, {"Records/s": "sent_per_s", "Median (ms)": "p50_ms", "p99 (ms)": "p99_ms",
-                         "Java median (ms)": "java_p50_ms", "Java p99 (ms)": "java_p99_ms"}),
-        f"""A value is marked "backlog" if it exceeded {BACKLOG_MS:,} ms in any round. Such a value shows that the system was overloaded
-        for all or part of that round, and does not represent its normal latency.""",
+        figures,
+        backlog if "(backlog)" in figures else "",
         "![End-to-end latency by percentile](latency.png)",
     ]
 

@@ -86,13 +86,27 @@ class ReportTest(unittest.TestCase):
     def test_results_from_different_machines_are_labeled(self):
         self.results["produce-1k"].update(processor="Other", cores=64, memory_mb=8192)
         self.assertIn("64 cores (Other) and 8 GB of RAM for Produce 1 KB", report.headline(self.results))
-        self.assertIn("machine B, with 64 cores (Other)", page(self.results))
+        self.assertIn("| B | 64 cores (Other) and 8 GB of RAM |", page(self.results))
+        self.assertRegex(page(self.results), r"\| Producing 1 KB records \| `--loads produce-1k --rounds \d+` \| B \|")
+
+    def test_the_setup_is_stated_once_and_every_section_has_its_arguments(self):
+        for run in self.results.values():
+            run.update(revision="abc", build="release", at="2026-01-02 03:04", processor="Chip", cores=2, memory_mb=8192, kernel="6",
+                       postgres="15")
+        self.results["soak"]["seconds"] = 720
+        self.results["idle"].update(sizes="quick", resident_mb=123.4, lanes={"gateway": self.results["idle"]["lanes"]["gateway"][:1] * 2})
+        text = page(self.results)
+        self.assertEqual([text.count(part) for part in ("Chip", "2026-01-02", "release build of abc", "make bench")], [1, 1, 1, 1])
+        self.assertIn("| Idle consumers | `--loads idle --rounds 2 --quick` | A | 123 |", text)
+        self.assertIn("| Soak | `--minutes 12` | A | – |", text)
+        for name in self.results:
+            self.assertIn(f"\n| {SECTIONS[name][0]} | `--", text)
 
     def test_the_page_states_whether_results_share_a_revision_and_a_machine(self):
         for run in self.results.values():
-            run.update(revision="abc", processor="CPU", cores=2, memory_mb=8192, kernel="6", postgres="15")
+            run.update(revision="abc", at="2026-01-02", processor="CPU", cores=2, memory_mb=8192, kernel="6", postgres="15")
         self.assertIn("**All results come from revision abc on one", page(self.results))
-        self.assertNotIn("machine B", page(self.results))
+        self.assertNotIn("| B |", page(self.results))
         self.results["soak"]["revision"] = "def"
         self.assertIn('**All results except "Soak" come from revision abc', page(self.results))
         self.results["idle"]["cores"] = self.results["memory"]["cores"] = 4
@@ -117,6 +131,8 @@ class ReportTest(unittest.TestCase):
         self.assertIn("| Gateway, rows | 2.6 ms |", report.headline({"end-to-end": run}))
         self.assertIn("| Kafka | overloaded |", report.headline({"end-to-end": run}))
         self.assertEqual(cell(run, "kafka", "p50_ms"), "2,880 (backlog)")
+        self.assertIn('is marked "backlog"', page({"end-to-end": run}))
+        self.assertNotIn("backlog", page({"end-to-end": {**run, "lanes": {"gateway": [{"p50_ms": 2.58}]}}}))
 
     def test_the_confidence_interval_of_a_median_uses_the_binomial_ranks(self):
         for rounds, expected in ((5, "–"), (6, "1.00 to 6.00"), (100, "40.00 to 61.00")):
