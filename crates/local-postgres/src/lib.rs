@@ -12,20 +12,21 @@
 
 mod error;
 mod os_user;
+mod port;
 mod programs;
 mod publish;
 mod supervised;
 
 pub use error::Error;
 pub use os_user::is_root;
+pub use port::ReservedPort;
 pub use supervised::{Endpoints, SupervisedPostgres, create_template};
 
 use os_user::OsUser;
 use programs::Programs;
 use publish::{DATA, clear_unfinished, publish};
 use std::fs::{self, File, Permissions, TryLockError};
-use std::io::{self, Read};
-use std::net::TcpListener;
+use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -33,9 +34,6 @@ use std::process::{Child, Command, Stdio};
 
 /// `sockaddr_un.sun_path` holds 103 bytes and a zero on macOS, more on Linux; the server appends `/.s.PGSQL.<port>.lock`.
 const LONGEST_SOCKET_DIR: usize = 103 - "/.s.PGSQL.65535.lock".len();
-
-/// Another process can take the free port between our look and the server's bind.
-const START_ATTEMPTS: u32 = 5;
 
 /// How a private server is set up.
 #[derive(Debug, Clone)]
@@ -72,7 +70,7 @@ pub struct LocalPostgres {
     settings: Settings,
     user: OsUser,
     programs: Programs,
-    port: u16,
+    port: ReservedPort,
     password: String,
     _lock: File,
     guard: Option<Child>,
@@ -117,7 +115,8 @@ impl LocalPostgres {
             publish(&dir, settings.fsync)?;
             password
         };
-        let mut server = LocalPostgres { dir, settings, user, programs, port: 0, password, _lock: lock, guard: None };
+        let port = ReservedPort::new().map_err(|e| Error::io("127.0.0.1:0", e))?;
+        let mut server = LocalPostgres { dir, settings, user, programs, port, password, _lock: lock, guard: None };
         server.take_over_or_launch()?;
         if server.settings.ephemeral {
             server.guard = Some(server.spawn_guard()?);
@@ -134,13 +133,13 @@ impl LocalPostgres {
     /// The same for another database. The name must need no escaping.
     #[must_use]
     pub fn url_of(&self, database: &str) -> String {
-        format!("postgres://postgres:{}@127.0.0.1:{}/{database}", self.password, self.port)
+        format!("postgres://postgres:{}@127.0.0.1:{}/{database}", self.password, self.port())
     }
 
     /// Loopback TCP port; stays the same over `stop` and `restart`.
     #[must_use]
     pub fn port(&self) -> u16 {
-        self.port
+        self.port.number()
     }
 
     /// The directory that everything is in.
@@ -193,19 +192,12 @@ impl LocalPostgres {
         self.pg_ctl("status", &[]).is_ok()
     }
 
-    fn take_over_or_launch(&mut self) -> Result<(), Error> {
+    fn take_over_or_launch(&self) -> Result<(), Error> {
         if self.is_running() {
             // Its owner was killed. With our settings, not with those of its last start:
             self.stop(StopMode::Fast)?;
         }
-        let mut attempt = 1;
-        loop {
-            self.port = free_port()?;
-            match self.launch() {
-                Err(_) if attempt < START_ATTEMPTS => attempt += 1,
-                result => return result,
-            }
-        }
+        self.launch()
     }
 
     fn launch(&self) -> Result<(), Error> {
@@ -223,7 +215,7 @@ impl LocalPostgres {
     fn write_configuration(&self) -> Result<(), Error> {
         let mut lines = vec![
             ("listen_addresses".to_owned(), "127.0.0.1".to_owned()),
-            ("port".to_owned(), self.port.to_string()),
+            ("port".to_owned(), self.port().to_string()),
             ("unix_socket_directories".to_owned(), self.socket_dir()),
             ("max_connections".to_owned(), "200".to_owned()),
         ];
@@ -354,11 +346,6 @@ fn random_password() -> Result<String, Error> {
         .and_then(|mut file| file.read_exact(&mut bytes))
         .map_err(|e| Error::io("/dev/urandom", e))?;
     Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
-}
-
-fn free_port() -> Result<u16, Error> {
-    let port = |listener: TcpListener| -> io::Result<u16> { Ok(listener.local_addr()?.port()) };
-    TcpListener::bind(("127.0.0.1", 0)).and_then(port).map_err(|e| Error::io("127.0.0.1:0", e))
 }
 
 fn run(name: &str, command: Command) -> Result<(), Error> {
