@@ -7,7 +7,7 @@ CLIENTS := rust-rdkafka,confluent-kafka,kafka-python,kafka-python-2.0.2,aiokafka
 # CI adds these to the matrix. They need a JDK, Go and Node.js.
 CI_CLIENTS := java-newest,franz-go,sarama,kafkajs
 # The table of request fields, from the jars of the Apache Kafka whose answers count as right.
-GENERATE := scripts/generate_shapes.py "$$(compat-tests/apache-kafka/server.sh jars)"/kafka-clients-*.jar
+GENERATE := scripts/generate_shapes.py "$$(compat-tests/harness/apache-kafka/server.sh jars)"/kafka-clients-*.jar
 
 TESTS := test-build test-rust test-runner test-lint test-docs test-clients test-datahub test-upgrade test-recovery test-metrics
 # Maximum number of compatibility targets that run concurrently.
@@ -43,7 +43,7 @@ test-rust: setup-test
 	RUST_TEST_THREADS=$$((2 * $$(getconf _NPROCESSORS_ONLN))) cargo test --workspace --no-fail-fast
 
 test-runner: setup-test ## the runner of the matrix itself
-	cd compat-tests && python3 -m unittest runner.test_runner
+	cd compat-tests && python3 -m unittest harness.runner.test_runner
 	cd compat-tests/targets && python3 -m unittest
 
 test-lint: ## the checks of `make lint`
@@ -51,7 +51,7 @@ test-lint: ## the checks of `make lint`
 
 test-docs: $(GATEWAY) ## generated tables are current; `make compat-docs` runs the manual's commands
 	scripts/generate_docs.py --check $(GATEWAY)
-	cd compat-tests/docs && python3 -m unittest
+	cd compat-tests/operations/docs && python3 -m unittest
 	cd bench && python3 -m unittest test_report test_shared_wait
 
 test-clients: $(if $(CI),setup-compat,setup-test) $(GATEWAY)
@@ -59,16 +59,16 @@ test-clients: $(if $(CI),setup-compat,setup-test) $(GATEWAY)
 	PGQUEUE_GATEWAY_DEFAULT_STORAGE_FORMAT=batches compat-tests/run.py --gateway $(GATEWAY) --clients $(CLIENTS) --quick --no-groups
 
 test-datahub: setup-test $(GATEWAY) ## a real file from kcat to pgQueue; pgQueue and Kafka on each kind of schema
-	compat-tests/datahub/run.sh all $(GATEWAY)
+	compat-tests/applications/datahub/run.sh all $(GATEWAY)
 
 test-upgrade: setup-test $(GATEWAY) ## databases written by released versions are intact after the upgrade
-	compat-tests/upgrade/run.sh test $(GATEWAY)
+	compat-tests/operations/upgrade/run.sh test $(GATEWAY)
 
 test-recovery: setup-test $(GATEWAY) ## restores, failovers and a seeded history of operator actions
-	compat-tests/recovery/run.sh test $(GATEWAY)
+	compat-tests/operations/recovery/run.sh test $(GATEWAY)
 
 test-metrics: setup-test $(GATEWAY) ## metrics, alerts and dashboard, by a Prometheus
-	compat-tests/metrics/run.sh test $(GATEWAY)
+	compat-tests/operations/metrics/run.sh test $(GATEWAY)
 
 compat: setup-compat $(GATEWAY) ## the clients of all languages, applications, Kafka's tools and answers, docker/ and examples/
 	rm -rf .dev/results
@@ -99,19 +99,19 @@ soak: soak-loops soak-cluster soak-load ## what takes hours
 soak-loops: setup-compat $(GATEWAY) ## ends of processes, the whole matrix and random bytes, again and again
 	CHAOS_ROUNDS=500 cargo test -p pgqueue-gateway --test it -- chaos cut_off rolling_restart --include-ignored --nocapture --test-threads=1
 	SIMULATION_SEEDS=5000 cargo test --release -p groups --test it simulation
-	HISTORY_SEED=$$(date +%s)0 HISTORY_ROUNDS=100 compat-tests/recovery/run.sh test $(GATEWAY) test_history
-	HISTORY_SEED=$$(date +%s)1 HISTORY_ROUNDS=100 compat-tests/recovery/run.sh test $(GATEWAY) test_history
-	CHAOS_SEED=$$(date +%s) CHAOS_ROUNDS=60 compat-tests/consumer-protocol/run.sh test $(GATEWAY)
-	CHAOS_ROUNDS=200 compat-tests/streams/run.sh killed $(GATEWAY)
-	CHAOS_ROUNDS=200 compat-tests/kafka-tools/run.sh copied $(GATEWAY)
+	HISTORY_SEED=$$(date +%s)0 HISTORY_ROUNDS=100 compat-tests/operations/recovery/run.sh test $(GATEWAY) test_history
+	HISTORY_SEED=$$(date +%s)1 HISTORY_ROUNDS=100 compat-tests/operations/recovery/run.sh test $(GATEWAY) test_history
+	CHAOS_SEED=$$(date +%s) CHAOS_ROUNDS=60 compat-tests/operations/consumer-protocol/run.sh test $(GATEWAY)
+	CHAOS_ROUNDS=200 compat-tests/applications/streams/run.sh killed $(GATEWAY)
+	CHAOS_ROUNDS=200 compat-tests/applications/kafka-tools/run.sh copied $(GATEWAY)
 	compat-tests/run.py --gateway $(GATEWAY) --suites
 	PGQUEUE_GATEWAY_DEFAULT_STORAGE_FORMAT=batches compat-tests/run.py --gateway $(GATEWAY) --suites
-	GROUP_TURNS=40 REAL_FILE_RECEIVED=100000 compat-tests/datahub/run.sh all $(GATEWAY)
+	GROUP_TURNS=40 REAL_FILE_RECEIVED=100000 compat-tests/applications/datahub/run.sh all $(GATEWAY)
 	crates/wire/fuzz/run.sh 600
 	STRANGER_SECONDS=3600 cargo test -p gateway --test it -- strangers::wrong_bytes
 
 soak-cluster: setup-compat $(GATEWAY) ## 50 failovers of a Patroni cluster under three gateways; prints how soon clients resumed
-	CHAOS_ROUNDS=$${CHAOS_ROUNDS:-50} compat-tests/patroni/run.sh test $(GATEWAY)
+	CHAOS_ROUNDS=$${CHAOS_ROUNDS:-50} compat-tests/operations/patroni/run.sh test $(GATEWAY)
 
 soak-load: ## everything on for two hours under retention; writes docs/bench
 	@scripts/setup.sh bench

@@ -39,4 +39,4 @@ class BareBench:
 @contextlib.contextmanager
 def bench_without_servers(gateway: Path, sizes: Sizes, with_kafka: bool) -> Iterator[BareBench]:
     WORK.mkdir(parents=True, exist_ok=True)
-    yield BareBench(os.path.abspath(gateway), sizes, fetch_jars("apache-kafka") if with_kafka else None)
+    yield BareBench(os.path.abspath(gateway), sizes, fetch_jars("harness/apache-kafka") if with_kafka else None)

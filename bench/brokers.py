@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import IO
 
 from peers import kafka_java, kafka_properties
-from runner.gateway import free_address
+from harness.runner.gateway import free_address
 
 STOP_SECONDS = 120
 CLUSTER_ID = "pgqueue-bench-startupA"

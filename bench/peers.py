@@ -9,8 +9,8 @@ from pathlib import Path
 
 from kafka import Client
 from machine import ROOT, WORK, MemorySampler, cpu_seconds, resident_bytes
-from runner.gateway import Gateway as Process
-from runner.ports import free_port
+from harness.runner.gateway import Gateway as Process
+from harness.runner.ports import free_port
 
 
 #: Of a topic that keeps record batches as they come.

@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 
 import machine  # noqa: F401 - where `runner` is
-from runner.ports import free_port
+from harness.runner.ports import free_port
 
 #: All that differs from PostgreSQL's defaults, the same for the gateway and for the floor.
 SETTINGS = {

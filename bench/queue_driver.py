@@ -63,7 +63,7 @@ class Queues(contextlib.ExitStack):
 def install_pgmq(postgres: Postgres, database: str) -> None:
     """Loads pgmq from the SQL script in its Python package, which needs no extension."""
     environment = WORK / "pgmq"
-    run(["bash", "-c", 'set -e; source "$0/common/python-client.sh"; make_venv "$1" "$2"',
+    run(["bash", "-c", 'set -e; source "$0/harness/common/python-client.sh"; make_venv "$1" "$2"',
          COMPAT_TESTS, environment, SOURCE / "requirements.txt"], ROOT)
     script: Path = next(environment.glob("lib/*/site-packages/pgmq/sql/pgmq.sql"))
     postgres.psql(database, f"\\i '{script}'")

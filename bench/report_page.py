@@ -17,7 +17,7 @@ INTRODUCTION = [
     table(["System", "Configuration", "Flushes to disk before acknowledging"], [
         [SYSTEMS["gateway"], "Default options: one table row per record", "Yes"],
         [SYSTEMS["batches"], "Topics with `pgqueue.storage.format=batches`: one row per record batch", "Yes"],
-        [SYSTEMS["kafka"], "One [Apache Kafka](../../compat-tests/apache-kafka/pom.xml) broker with default settings", "No"],
+        [SYSTEMS["kafka"], "One [Apache Kafka](../../compat-tests/harness/apache-kafka/pom.xml) broker with default settings", "No"],
         [SYSTEMS["kafka-flush"], "The same broker, and topics with `flush.messages=1`", "Yes"],
         ["PostgreSQL", "`psql` or `pgbench` on one connection, without the gateway", "Yes"],
     ], align="---"),

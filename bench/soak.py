@@ -27,8 +27,8 @@ from load import short
 from machine import ROOT, TICKS, WORK, cpu_seconds, cpu_seconds_with_children, facts, resident_bytes
 from postgres import SETTINGS, Postgres
 from run import stored, write
-from runner.client import Failed
-from runner.gateway import Gateway, free_address
+from harness.runner.client import Failed
+from harness.runner.gateway import Gateway, free_address
 from tools import COMPAT_TESTS, COMPAT_WORK, python, run
 
 
@@ -117,7 +117,7 @@ class Client:
 
     def __init__(self, log, *arguments):
         self.name = " ".join(map(str, arguments[:1] + arguments[2:]))
-        environment = {"PYTHONPATH": f"{COMPAT_TESTS}/common:{COMPAT_TESTS}/datahub", "PYTHONDONTWRITEBYTECODE": "1"}
+        environment = {"PYTHONPATH": f"{COMPAT_TESTS}/harness/common:{COMPAT_TESTS}/applications/datahub", "PYTHONDONTWRITEBYTECODE": "1"}
         self.process = subprocess.Popen([COMPAT_WORK / "datahub/venv/bin/python", ROOT / "bench/soak_clients.py", *map(str, arguments)],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True, env=environment)
 
@@ -243,7 +243,7 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     shutil.rmtree(OUT, ignore_errors=True)
     OUT.mkdir(parents=True)
-    run(["bash", COMPAT_TESTS / "datahub/run.sh", "build"], ROOT)
+    run(["bash", COMPAT_TESTS / "applications/datahub/run.sh", "build"], ROOT)
     length = Length(asked.minutes)
     with contextlib.ExitStack() as stack:
         postgres = stack.enter_context(Postgres(WORK / "soak-postgres"))

@@ -5,7 +5,7 @@
     soak_clients.py work DATABASE_URL TOPIC GROUP          a pgQueue group, by DataHub's own client
 
 `report` asks for what was done so far, `stop` for the same after everything that was begun is done.
-Run in the environment of compat-tests/datahub, which has both clients.
+Run in the environment of compat-tests/applications/datahub, which has both clients.
 
 A record's key is one of a thousand of its producer; its value has the number of records that this key had
 before and the producer's clock. So a reader finds for itself what is lost, doubled or out of order.

@@ -18,7 +18,7 @@ from pathlib import Path
 
 from kafka import Client
 from postgres import Postgres
-from runner.gateway import Gateway
+from harness.runner.gateway import Gateway
 
 DATABASE = "stalls"
 MIB = 1 << 20

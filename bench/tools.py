@@ -18,8 +18,8 @@ class Tools:
     def __init__(self, with_java):
         self.rdkafka_performance = build_rdkafka_performance()
         if with_java:
-            self.server_jars = fetch_jars("apache-kafka")
-            self.tool_jars = fetch_jars("kafka-tools")
+            self.server_jars = fetch_jars("harness/apache-kafka")
+            self.tool_jars = fetch_jars("applications/kafka-tools")
 
     def java_tool(self, name, *arguments):
         """The command line of one of Kafka's tools."""
@@ -59,15 +59,15 @@ def _crate(name):
 
 def fetch_jars(folder):
     """The directory with the jars that compat-tests/FOLDER/pom.xml pins."""
-    work = COMPAT_WORK / folder
-    run(["bash", "-c", 'set -e; source "$0/java/jars.sh"; fetch_jars "$0/$1" "$2"', COMPAT_TESTS, folder, work], ROOT)
+    work = COMPAT_WORK / Path(folder).name
+    run(["bash", "-c", 'set -e; source "$0/harness/java/jars.sh"; fetch_jars "$0/$1" "$2"', COMPAT_TESTS, folder, work], ROOT)
     return work / "jars"
 
 
 def python():
     """The interpreter of an environment with what bench/requirements.txt pins."""
     environment = WORK / "venv"
-    run(["bash", "-c", 'set -e; source "$0/common/python-client.sh"; make_venv "$1" "$2"',
+    run(["bash", "-c", 'set -e; source "$0/harness/common/python-client.sh"; make_venv "$1" "$2"',
          COMPAT_TESTS, environment, ROOT / "bench/requirements.txt"], ROOT)
     return environment / "bin/python"
 

@@ -24,10 +24,10 @@ HERE = Path(__file__).resolve().parent
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(HERE))
 
-from runner.capability import beyond, for_verb  # noqa: E402
-from runner.client import Client, Failed  # noqa: E402
-from runner.expected import line_of  # noqa: E402
-from runner.recording import Recording  # noqa: E402
+from harness.runner.capability import beyond, for_verb  # noqa: E402
+from harness.runner.client import Client, Failed  # noqa: E402
+from harness.runner.expected import line_of  # noqa: E402
+from harness.runner.recording import Recording  # noqa: E402
 
 TESTDATA = HERE.parent / "crates" / "wire" / "testdata"
 
@@ -165,7 +165,7 @@ def copy_bytes(source, target):
 
 def matrix_client(name, bootstrap, work, recording):
     """What run.py has a client do, with few records."""
-    client = Client(HERE / name, work)
+    client = Client(HERE / "clients" / name, work)
     client.build()
     capabilities = for_verb(client.capabilities, "produce")
     path = write_records(client.name, capabilities, work, recording)
@@ -180,11 +180,11 @@ def matrix_client(name, bootstrap, work, recording):
 
 
 def idempotent_librdkafka(name, bootstrap, work, recording):
-    client = Client(HERE / "confluent-kafka", work)
+    client = Client(HERE / "clients/confluent-kafka", work)
     client.build()
     path = write_records(name, for_verb(client.capabilities, "produce"), work, recording)
     client.script = work.parent / "confluent-kafka" / "venv" / "bin" / "python"
-    os.environ["PYTHONPATH"] = str(HERE / "common")
+    os.environ["PYTHONPATH"] = str(HERE / "harness/common")
     for number, codec in enumerate(("none", "lz4")):
         recording.codec = codec
         arguments = ["-c", IDEMPOTENT_LIBRDKAFKA, bootstrap, f"recorded-{name}-{number}", codec, str(path)]
@@ -195,7 +195,7 @@ def idempotent_librdkafka(name, bootstrap, work, recording):
 
 def kafka_tools(name, bootstrap, work, _recording):
     """Topics, configurations, offsets and the console clients: the tools' own test calls them all."""
-    client = Client(HERE / name, work)
+    client = Client(HERE / "applications" / name, work)
     for verb in ["build"], ["smoke", bootstrap]:
         for _line in client.lines(verb, verb[0], 900):
             pass

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs every Kafka client of this directory against one server. README.md says what a client folder holds."""
+"""Runs every Kafka client in clients/ against one server. README.md says what a client folder holds."""
 
 import argparse
 import contextlib
@@ -12,9 +12,9 @@ HERE = Path(__file__).resolve().parent
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(HERE))
 
-from runner import admin, groups, matrix, suites, transactions  # noqa: E402
-from runner.client import Failed  # noqa: E402
-from runner.gateway import dev_gateway  # noqa: E402
+from harness.runner import admin, groups, matrix, suites, transactions  # noqa: E402
+from harness.runner.client import Failed  # noqa: E402
+from harness.runner.gateway import dev_gateway  # noqa: E402
 
 #: The folders that take part. A client that is missing here, or here and not there, fails the run.
 CLIENTS = (
@@ -38,30 +38,19 @@ CLIENTS = (
 PARTS = ("records", "transactions", "groups", "admin")
 #: What `--suites` runs after the matrix: folders and their verbs, those that take longest first.
 SUITES = {
-    "librdkafka": "suite",
-    "franz-go": "suite",
-    "streams": "smoke",
-    "transactions": "smoke",
-    "connect": "smoke",
-    "quixstreams": "smoke",
-    "faust-streaming": "smoke",
-    "spring-kafka": "smoke",
-    "flink": "smoke",
-    "spark": "smoke",
+    "librdkafka": (HERE / "upstream/librdkafka", "suite"),
+    "franz-go": (HERE / "upstream/franz-go", "suite"),
+    "streams": (HERE / "applications/streams", "smoke"),
+    "transactions": (HERE / "applications/transactions", "smoke"),
+    "connect": (HERE / "applications/connect", "smoke"),
+    "quixstreams": (HERE / "applications/quixstreams", "smoke"),
+    "faust-streaming": (HERE / "applications/faust-streaming", "smoke"),
+    "spring-kafka": (HERE / "applications/spring-kafka", "smoke"),
+    "flink": (HERE / "applications/flink", "smoke"),
+    "spark": (HERE / "applications/spark", "smoke"),
 }
 #: They take minutes, the first two to install.
 LEFT_OUT = {"kafka-javascript", "spark", "transactions"} if "CI" in os.environ else set()
-KINDS = {
-    "client": "produces and consumes in the matrix",
-    "reference": "a server to compare with",
-    "tools": "command-line tools of a broker",
-    "suite": "the tests that a client brings for itself",
-    "applications": "programs that are built on clients",
-    "docs": "the commands in the README and the manual",
-    "library": "code that several clients share",
-    "interop": "another program on the same tables",
-    "monitoring": "what Prometheus and Grafana make of the metrics",
-}
 
 
 def main():
@@ -82,7 +71,7 @@ def main():
     tally = matrix.Tally()
     try:
         with server(options, work) as bootstrap:
-            clients = matrix.build_all([HERE / name for name in options.clients], work, tally)
+            clients = matrix.build_all([HERE / "clients" / name for name in options.clients], work, tally)
             if "records" in options.parts:
                 matrix.run(clients, bootstrap, work, options.quick, options.jobs, tally)
             if "transactions" in options.parts:
@@ -92,9 +81,9 @@ def main():
             if "admin" in options.parts:
                 admin.run(clients, bootstrap, tally)
             if options.suite:
-                suites.run_all([(HERE / options.suite, SUITES[options.suite])], 1, bootstrap, work, tally)
+                suites.run_all([SUITES[options.suite]], 1, bootstrap, work, tally)
             elif options.suites:
-                chosen = [(HERE / name, verb) for name, verb in SUITES.items() if name not in LEFT_OUT]
+                chosen = [suite for name, suite in SUITES.items() if name not in LEFT_OUT]
                 suites.run_all(chosen, options.jobs, bootstrap, work, tally)
     except Failed as error:
         tally.fails("the gateway", error)
@@ -133,7 +122,7 @@ def parse_options():
     ):
         only.add_argument(option, dest="parts", action="store_const", const=parts, default=PARTS, help=what)
     only.add_argument("--suite", choices=SUITES, help="only this suite or application, without the matrix")
-    parser.add_argument("--suites", action="store_true", help=f"then {', '.join(map(' '.join, SUITES.items()))}")
+    parser.add_argument("--suites", action="store_true", help=f"then {', '.join(SUITES)}")
     parser.add_argument("--jobs", type=int, default=2, help="clients or suites at work at the same time (%(default)s)")
     return parser.parse_args()
 
@@ -148,22 +137,9 @@ def names(text):
 
 def check_folders():
     """What is wrong with the folders: one line each."""
-    complaints = []
-    found = set()
-    for script in sorted(HERE.glob("*/run.sh")):
-        folder = script.parent
-        kind = folder / "kind"
-        word = kind.read_text().strip() if kind.exists() else ""
-        if word not in KINDS:
-            complaints.append(f"{folder.name}/kind must hold one of {', '.join(KINDS)}, not {word!r}")
-        elif word == "client":
-            found.add(folder.name)
-            if folder.name not in CLIENTS:
-                complaints.append(f"{folder.name} is a client, but not listed in run.py")
-    for name in CLIENTS:
-        if name not in found:
-            complaints.append(f"{name} is listed in run.py, but {name}/run.sh of kind client is not there")
-    return complaints
+    found = {script.parent.name for script in HERE.glob("clients/*/run.sh")}
+    return [*(f"clients/{name} is not listed in run.py" for name in sorted(found - {*CLIENTS})),
+            *(f"{name} is listed in run.py, but clients/{name}/run.sh does not exist" for name in CLIENTS if name not in found)]
 
 
 if __name__ == "__main__":

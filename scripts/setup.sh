@@ -104,7 +104,7 @@ need_compat() {
     need /usr/sbin/debootstrap debootstrap
     need prometheus prometheus
     need systemd-analyze systemd
-    # The cluster of compat-tests/patroni.
+    # The cluster of compat-tests/operations/patroni.
     need etcd etcd-server
     /usr/bin/python3 -c 'import ensurepip' >/dev/null 2>&1 || missing+=(python3-venv)
     # The certificates of docs/security.md.

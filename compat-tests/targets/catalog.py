@@ -19,16 +19,17 @@ def script(name: str, description: str, folder: str, verb: str = "test", resourc
     return Target(name, description, f'{folder}/run.sh {verb} "$GATEWAY"', (folder,), resource, in_ci)
 
 
-def on_default_gateway(group: str, folder: str, description: str) -> Target:
-    return Target(f"{group}-{folder}", description, f'./run.py --gateway "$GATEWAY" --suite {folder}', (folder,))
+def on_default_gateway(group: str, name: str, description: str) -> Target:
+    folder = f"{'upstream' if group == 'suites' else 'applications'}/{name}"
+    return Target(f"{group}-{name}", description, f'./run.py --gateway "$GATEWAY" --suite {name}', (folder,))
 
 
 def suite(name: str, description: str, resource: str = "", suffix: str = "") -> Target:
-    return Target(f"suites-{name}{suffix}", description, f'suites/run.sh test "$GATEWAY" {name}', ("suites",), resource)
+    return Target(f"suites-{name}{suffix}", description, f'upstream/run.sh test "$GATEWAY" {name}', ("upstream",), resource)
 
 
 def postgres(version: int, in_ci: str = "") -> Target:
-    command = f"postgres/run.sh ${{CI:+--quick}} {version}"
+    command = f"operations/postgres/run.sh ${{CI:+--quick}} {version}"
     return Target(f"postgres-{version}", f"Store and gateway tests on PostgreSQL {version}", command, (), "postgres", in_ci)
 
 
@@ -37,26 +38,29 @@ TARGETS = (
     postgres(18, in_ci="core modules"),
     *map(postgres, (14, 17, 16, 15)),
     on_default_gateway("suites", "librdkafka", "librdkafka's tests"),
-    script("suites-librdkafka-settings", "librdkafka's tests that need ACLs, SASL or racks", "librdkafka", "settings"),
+    script("suites-librdkafka-settings", "librdkafka's tests that need ACLs, SASL or racks", "upstream/librdkafka", "settings"),
     Target("suites-librdkafka-consumer", "librdkafka's tests with the KIP-848 consumer protocol",
-           'TEST_CONSUMER_GROUP_PROTOCOL=consumer librdkafka/run.sh test "$GATEWAY"', ("librdkafka",)),
+           'TEST_CONSUMER_GROUP_PROTOCOL=consumer upstream/librdkafka/run.sh test "$GATEWAY"', ("upstream/librdkafka",)),
     Target("suites-librdkafka-consumer-settings", "librdkafka's tests that need ACLs, SASL or racks, with the KIP-848 consumer protocol",
-           'TEST_CONSUMER_GROUP_PROTOCOL=consumer librdkafka/run.sh settings "$GATEWAY"', ("librdkafka",)),
-    script("suites-librdkafka-share", "librdkafka's share consumer tests", "librdkafka", "share"),
+           'TEST_CONSUMER_GROUP_PROTOCOL=consumer upstream/librdkafka/run.sh settings "$GATEWAY"', ("upstream/librdkafka",)),
+    script("suites-librdkafka-share", "librdkafka's share consumer tests", "upstream/librdkafka", "share"),
     suite("kafka-go", "segmentio/kafka-go's tests", "port-9092"),
     suite("rdkafka", "The rdkafka crate's tests", "port-9092"),
-    script("containers", "Every command in `docker` and `examples`", "containers", resource="port-9092"),
-    script("standalone-image", "Broker blocks, Testcontainers start scripts and restarts of the standalone image", "standalone-image",
+    script("containers", "Every command in `docker` and `examples`", "operations/containers", resource="port-9092"),
+    script("standalone-image", "Broker blocks, Testcontainers start scripts and restarts of the standalone image",
+           "operations/standalone-image",
            resource="port-9092", in_ci="all"),
     Target("clients", "Records, transactions, groups and admin APIs of every client", './run.py --gateway "$GATEWAY" --quick',
-           ("logins",), "clients"),
-    script("logins", "SASL and TLS authentication of the clients", "logins", resource="clients"),
+           ("operations/logins",), "clients"),
+    script("logins", "SASL and TLS authentication of the clients", "operations/logins", resource="clients"),
     suite("sarama", "sarama's tests, on five gateways"),
-    script("differential", "Responses compared with Apache Kafka", "differential", "test", "reference-broker",
+    script("differential", "Responses compared with Apache Kafka", "upstream/differential", "test", "reference-broker",
            "fewer random sequences"),
-    script("authorizer", "ACL decisions compared with Apache Kafka", "differential", "authorizer", "reference-broker", "fewer ACL sets"),
-    script("tools", "Output of Kafka's command-line tools compared with Apache Kafka", "kafka-tools", "compare", "reference-broker"),
-    script("native-tools", "Output of the native command-line tools compared with Kafka's tools", "kafka-tools", "native"),
+    script("authorizer", "ACL decisions compared with Apache Kafka",
+           "upstream/differential", "authorizer", "reference-broker", "fewer ACL sets"),
+    script("tools", "Output of Kafka's command-line tools compared with Apache Kafka",
+           "applications/kafka-tools", "compare", "reference-broker"),
+    script("native-tools", "Output of the native command-line tools compared with Kafka's tools", "applications/kafka-tools", "native"),
     on_default_gateway("suites", "franz-go", "franz-go's tests"),
     suite("franz-go", "franz-go's tests that need SASL or batch storage", suffix="-settings"),
     suite("kfake", "Apache Kafka's tests, as ported by franz-go"),
@@ -72,24 +76,29 @@ TARGETS = (
     on_default_gateway("apps", "spring-kafka", "Spring for Apache Kafka"),
     on_default_gateway("apps", "quixstreams", "Quix Streams"),
     on_default_gateway("apps", "faust-streaming", "Faust"),
-    script("debezium", "Debezium on the gateway's own database", "debezium"),
-    script("consumer-protocol", "Consumer protocol groups of four clients under `kill -9`, failover and migration", "consumer-protocol",
+    script("debezium", "Debezium on the gateway's own database", "applications/debezium"),
+    script("consumer-protocol", "Consumer protocol groups of four clients under `kill -9`, failover and migration",
+           "operations/consumer-protocol",
            in_ci="all"),
     script("share-consumers", "Java, confluent-kafka and console share consumers, with SQL workers, priorities and dead letters",
-           "share-consumers", in_ci="all"),
-    script("consumer-protocol-upgrade", "Consumer protocol groups on a gateway that predates them", "consumer-protocol", "upgrade"),
-    script("queues", "Share consumers and SQL workers in one group under `kill -9`", "queues", in_ci="fewer faults"),
-    script("patroni", "Three gateways on a Patroni cluster under switchover, `kill -9`, network partitions and freezes", "patroni"),
-    script("schema-registry", "The schema registry with Python, Node.js and Go serializers, and with DataHub Actions", "schema-registry",
+           "applications/share-consumers", in_ci="all"),
+    script("consumer-protocol-upgrade", "Consumer protocol groups on a gateway that predates them",
+           "operations/consumer-protocol", "upgrade"),
+    script("queues", "Share consumers and SQL workers in one group under `kill -9`", "operations/queues", in_ci="fewer faults"),
+    script("patroni", "Three gateways on a Patroni cluster under switchover, `kill -9`, network partitions and freezes",
+           "operations/patroni"),
+    script("schema-registry", "The schema registry with Python, Node.js and Go serializers, and with DataHub Actions",
+           "applications/schema-registry",
            in_ci="all"),
     Target("console", "The console in headless Chromium", '../console/run.sh test "$GATEWAY"', in_ci="all"),
-    script("copied", "Kafka's transactional copier under `kill -9`", "kafka-tools", "copied"),
-    script("docs", "The commands and client examples in the README and the manual", "docs", in_ci="all"),
-    script("install", "Installing from the package, the tarball and a Git URL", "install"),
-    Target("pgbouncer", "Pooler tests on a PgBouncer that tracks prepared statements", "postgres/pgbouncer.sh"),
-    Target("pgpool", "Appends through Pgpool-II", "postgres/pgpool.sh"),
+    script("copied", "Kafka's transactional copier under `kill -9`", "applications/kafka-tools", "copied"),
+    script("docs", "The commands and client examples in the README and the manual", "operations/docs", in_ci="all"),
+    script("install", "Installing from the package, the tarball and a Git URL", "operations/install"),
+    Target("pgbouncer", "Pooler tests on a PgBouncer that tracks prepared statements", "operations/postgres/pgbouncer.sh"),
+    Target("pgpool", "Appends through Pgpool-II", "operations/postgres/pgpool.sh"),
     Target("generated", "The generated table of request fields is current",
-           '../scripts/generate_shapes.py "$(apache-kafka/server.sh jars)"/kafka-clients-*.jar --check', ("differential",), in_ci="all"),
+           '../scripts/generate_shapes.py "$(harness/apache-kafka/server.sh jars)"/kafka-clients-*.jar --check',
+           ("upstream/differential",), in_ci="all"),
 )
 
 

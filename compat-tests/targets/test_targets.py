@@ -58,8 +58,8 @@ class Reporting(unittest.TestCase):
     def test_every_suite_has_a_target(self):
         commands = [target.command for target in TARGETS]
         tests = ROOT / "compat-tests"
-        with mock.patch("sys.path", [str(tests / "suites"), *sys.path]):
+        with mock.patch("sys.path", [str(tests / "upstream"), *sys.path]):
             for name in runpy.run_path(str(tests / "run.py"))["SUITES"]:
                 self.assertIn(f'./run.py --gateway "$GATEWAY" --suite {name}', commands)
-            for name in runpy.run_path(str(tests / "suites/suites.py"))["SUITES"]:
-                self.assertIn(f'suites/run.sh test "$GATEWAY" {name}', commands)
+            for name in runpy.run_path(str(tests / "upstream/suites.py"))["SUITES"]:
+                self.assertIn(f'upstream/run.sh test "$GATEWAY" {name}', commands)

@@ -1,7 +1,7 @@
 # Prometheus alerting rules for pgqueue-gateway. See docs/monitoring.md.
 #
 # Use one scrape job per database, with all of its gateways as targets. GatewayDown expects the job name pgqueue-gateway.
-# compat-tests/metrics tests every expression.
+# compat-tests/operations/metrics tests every expression.
 groups:
   - name: pgqueue-gateway
     rules:

@@ -1,5 +1,5 @@
 # The Patroni configuration of every node. Each node gets its name, its addresses and etcd's address from PATRONI_*
-# environment variables. compat-tests/patroni runs its faults against this file.
+# environment variables. compat-tests/operations/patroni runs its faults against this file.
 
 scope: queue
 

@@ -12,7 +12,7 @@ class Selection(unittest.TestCase):
         cases = [
             ("bench/a.py", "", ["ruff", "mypy"]),
             ("bench/test_a.py", "", ["ruff"]),
-            ("compat-tests/upgrade/a.py", "", ["ruff"]),
+            ("compat-tests/operations/upgrade/a.py", "", ["ruff"]),
             ("compat-tests/targets/a.py", "", ["ruff", "mypy"]),
             ("a.sh", "", ["shellcheck"]),
             ("run", "#!/usr/bin/env bash\n", ["shellcheck"]),

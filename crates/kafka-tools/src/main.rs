@@ -1,7 +1,7 @@
 //! Kafka's command-line tools as one binary, selected by the name of a link or by the first argument.
 //!
 //! Scripts parse the standard output and exit codes of Kafka's tools, so both follow Apache Kafka 4.4.
-//! `compat-tests/kafka-tools/native.py` compares them.
+//! `compat-tests/applications/kafka-tools/native.py` compares them.
 
 #[macro_use]
 mod output;

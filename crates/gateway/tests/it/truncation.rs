@@ -1,4 +1,4 @@
-//! Responses after PostgreSQL has lost the end of a log (storage.md D20). `compat-tests/recovery` has real restores.
+//! Responses after PostgreSQL has lost the end of a log (storage.md D20). `compat-tests/operations/recovery` has real restores.
 
 use kafka_protocol::messages::{
     FetchRequest, OffsetForLeaderEpochRequest,

@@ -1,4 +1,4 @@
-//! Runs the binary against real gateways. `compat-tests/kafka-tools/native.py` compares its output with Kafka's tools.
+//! Runs the binary against real gateways. `compat-tests/applications/kafka-tools/native.py` compares its output with Kafka's tools.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 

@@ -1,4 +1,4 @@
-//! SASL, TLS and ACLs. `compat-tests/kafka-tools/native.py` also covers JKS stores written by keytool.
+//! SASL, TLS and ACLs. `compat-tests/applications/kafka-tools/native.py` also covers JKS stores written by keytool.
 
 use gateway::config::{Authorizer, ClientAuth, Mechanism};
 use testkit::TestGateway;

@@ -109,26 +109,18 @@ fn requests_decode_and_encode_to_the_same_bytes() {
 
 #[test]
 fn every_client_of_the_compatibility_tests_is_recorded() {
-    let compat_tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../compat-tests");
-    let mut clients = 0;
-    for folder in folders(&compat_tests) {
-        let kind = fs::read_to_string(folder.join("kind")).unwrap_or_default();
-        let client = name(&folder);
-        let recorded = |kind: &str| {
-            let folder = testdata().join(kind).join(client);
-            assert!(folder.is_dir() && !bin_files(&folder).is_empty(), "{client}: no {kind}; see testdata/README.md");
-        };
-        match kind.trim() {
-            "client" => {
-                recorded("requests");
-                recorded("batches");
-                clients += 1;
-            }
-            "tools" => recorded("requests"),
-            _ => {}
-        }
+    let recorded = |client: &str, kind: &str| {
+        let folder = testdata().join(kind).join(client);
+        assert!(folder.is_dir() && !bin_files(&folder).is_empty(), "{client}: no {kind}; see testdata/README.md");
+    };
+    let mut clients = folders(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../compat-tests/clients"));
+    clients.retain(|folder| folder.join("run.sh").exists());
+    assert!(!clients.is_empty());
+    for folder in &clients {
+        recorded(name(folder), "requests");
+        recorded(name(folder), "batches");
     }
-    assert!(clients > 0);
+    recorded("kafka-tools", "requests");
 }
 
 fn compression(name: &str) -> Compression {

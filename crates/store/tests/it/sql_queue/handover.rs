@@ -1,4 +1,4 @@
-//! Taking turns with pgQueue workers. compat-tests/datahub repeats this with DataHub's client.
+//! Taking turns with pgQueue workers. compat-tests/applications/datahub repeats this with DataHub's client.
 
 use store::{PartitionKey, StorageFormat};
 use testkit::TestDatabase;

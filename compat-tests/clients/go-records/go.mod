@@ -1,0 +1,3 @@
+module pgqueue-gateway/compat-tests/clients/go-records
+
+go 1.26.0

@@ -1,5 +1,0 @@
-#!/usr/bin/env bash
-set -euo pipefail
-here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-source "$here/../common/python-client.sh"
-python_client "$here" "$@"

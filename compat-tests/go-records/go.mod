@@ -1,3 +1,0 @@
-module pgqueue-gateway/compat-tests/go-records
-
-go 1.26.0

@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+# The tests of the store and of the gateway on other versions of PostgreSQL than Debian's, which come from conda-forge.
+#
+#   run.sh [--quick] VERSION...    of 14 15 16 17 18; ends with "N passed, N failed"
+#
+# --quick: the store's tests of migrations, appends, reads, retention and groups, the gateway's of every API.
+set -euo pipefail
+
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+root=$(cd "$here/../../.." && pwd)
+work=${COMPAT_WORK:-$root/.dev/compat}/postgres
+
+declare -A quick=(
+  [store]="append:: locked:: migrate:: offsets:: read:: retention:: server:: server_settings:: slots:: sql_queue::isolation::"
+  [gateway]="aged::old_partitions:: every_version:: notify:: roles::"
+)
+
+# fetch VERSION: installs it in $work/VERSION, once.
+fetch() {
+  local out=$work/$1
+  [[ -x $out/bin/postgres ]] && return
+  command -v micromamba >/dev/null || { echo "please install micromamba: it brings the other versions of PostgreSQL" >&2; return 1; }
+  micromamba create --yes --quiet --prefix "$out" --channel conda-forge "postgresql=$1" >"$work/micromamba.log" 2>&1 ||
+    { tail -n 20 "$work/micromamba.log" >&2; return 1; }
+}
+
+# binary CRATE: its integration tests, as `cargo test --workspace` has built them.
+binary() {
+  python3 -c '
+import json, sys
+for line in sys.stdin:
+    message = json.loads(line)
+    if message.get("executable") and message["target"]["name"] == "it" and f"/crates/{sys.argv[1]}" in message["package_id"]:
+        print(message["executable"])' "$1" <"$work/built.json"
+}
+
+# These servers come without pg_partman and pg_cron, which one test each is about.
+without=(--skip where_pg_partman_is_registered --skip pg_cron_does_it)
+
+# test_with VERSION CRATE [FILTER...]: adds to the counts.
+test_with() {
+  local version=$1 crate=$2 log=$work/$1-$2.log status=0 p f
+  (cd "$root/crates/$crate" && env -u TEST_DATABASE_URL PATH="$work/$version/bin:$PATH" "$(binary "$crate")" "${without[@]}" "${@:3}") \
+    >"$log" 2>&1 </dev/null || status=$?
+  read -r p f < <(awk '/^test result: / { p += $4; f += $6 } END { print p + 0, f + 0 }' "$log")
+  if ((status != 0 && f == 0)) || ((p + f == 0)); then f=$((f + 1)); fi
+  ((f == 0)) || cat "$log"
+  echo "PostgreSQL $version, $crate: $p of $((p + f)) tests"
+  passed=$((passed + p))
+  failed=$((failed + f))
+}
+
+is_quick=
+[[ ${1:-} != --quick ]] || { is_quick=yes; shift; }
+(($# > 0)) || { echo "usage: run.sh [--quick] VERSION..." >&2; exit 2; }
+mkdir -p "$work"
+(cd "$root" && cargo test --workspace --no-run --message-format=json >"$work/built.json")
+# As in `make test-rust`: the tests mostly wait.
+export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$((2 * $(nproc)))}
+passed=0
+failed=0
+for version in "$@"; do
+  fetch "$version"
+  for crate in store gateway; do
+    # shellcheck disable=SC2086 # each filter is a word
+    test_with "$version" "$crate" ${is_quick:+${quick[$crate]}}
+  done
+done
+echo "$passed passed, $failed failed"
+((failed == 0 && passed > 0))
