@@ -12,10 +12,28 @@ from catalog import TARGETS, Target
 from results import PUBLISHED, RECORDED, ROOT, Result, load
 
 PAGE = ROOT / "docs/compatibility.md"
+#: Targets that repeat another target's tests with a different PostgreSQL version or group protocol.
+REPEATS = {
+    **{target.name: "postgres-18" for target in TARGETS if target.name.startswith("postgres-")},
+    "suites-librdkafka-consumer": "suites-librdkafka",
+    "suites-librdkafka-consumer-settings": "suites-librdkafka-settings",
+}
+#: Unless it is shortened, this target runs its commands with two versions of Kafka's tools and reports the sum.
+TWO_VERSIONS = "tools"
 
 
 def incomplete(results: dict[str, Result]) -> list[str]:
     return [target.name for target in TARGETS if target.name not in results or results[target.name].shortened]
+
+
+def distinct_passed(results: dict[str, Result]) -> int:
+    """The number of passed tests. Of the runs that have the same tests, only the largest counts."""
+    largest: dict[str, int] = {}
+    for name, result in results.items():
+        passed = result.passed // 2 if name == TWO_VERSIONS and not result.shortened else result.passed
+        tests = REPEATS.get(name, name)
+        largest[tests] = max(largest.get(tests, 0), passed)
+    return sum(largest.values())
 
 
 def summary(results: dict[str, Result]) -> str:
@@ -26,7 +44,7 @@ def summary(results: dict[str, Result]) -> str:
     scope = f"Partial run ({missing} of {len(TARGETS)} targets shortened or not run)" if missing else f"All {len(TARGETS)} targets ran"
     return (f"{scope} on revision{'s' if len(revisions) > 1 else ''} {', '.join(revisions)}, "
             f"ending on {max(result.date for result in results.values())}: "
-            f"**{sum(result.passed for result in results.values())} passed, {sum(result.failed for result in results.values())} failed**.")
+            f"**{distinct_passed(results)} passed, {sum(result.failed for result in results.values())} failed**.")
 
 
 def row(target: Target, result: Optional[Result]) -> str:

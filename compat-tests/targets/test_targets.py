@@ -55,6 +55,22 @@ class Reporting(unittest.TestCase):
                                  ({"modified": True}, "`aaa` (modified)"), ({"failed": 3}, "3 failed**")]:
             self.assertIn(expected, report.page({**whole, "docs": PASSED._replace(**change)}))
 
+    def test_the_total_counts_each_test_once_and_every_failure(self):
+        def total(passed, **changes):
+            results = {name: PASSED._replace(passed=number, **changes) for name, number in passed.items()}
+            return report.summary(results).split("**")[1]
+
+        versions = {target.name: 699 for target in TARGETS if target.name.startswith("postgres-")}
+        self.assertEqual(total({**versions, "postgres-15": 700, "docs": 28}), "728 passed, 0 failed")
+        self.assertEqual(total(versions, failed=1), f"699 passed, {len(versions)} failed")
+        self.assertEqual(total({"suites-librdkafka": 86, "suites-librdkafka-consumer": 84, "suites-librdkafka-settings": 25,
+                                "suites-librdkafka-consumer-settings": 24, "suites-librdkafka-share": 31}), "142 passed, 0 failed")
+        self.assertEqual(total({"tools": 1538}), "769 passed, 0 failed")
+        self.assertEqual(total({"tools": 800}, shortened=True), "800 passed, 0 failed")
+
+    def test_repeated_tests_belong_to_existing_targets(self):
+        self.assertLessEqual({*report.REPEATS, *report.REPEATS.values(), report.TWO_VERSIONS}, {target.name for target in TARGETS})
+
     def test_every_suite_has_a_target(self):
         commands = [target.command for target in TARGETS]
         tests = ROOT / "compat-tests"
