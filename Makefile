@@ -43,7 +43,7 @@ test-rust: setup-test
 	RUST_TEST_THREADS=$$((2 * $$(getconf _NPROCESSORS_ONLN))) cargo test --workspace --no-fail-fast
 
 test-runner: setup-test ## the runner of the matrix itself
-	cd compat-tests && python3 -m unittest harness.runner.test_runner
+	cd compat-tests && python3 -m unittest harness.test_harness harness.runner.test_runner
 	cd compat-tests/targets && python3 -m unittest
 
 test-lint: ## the checks of `make lint`

@@ -13,7 +13,7 @@ from typing import Any, Optional
 
 from load import Sizes
 from machine import WORK
-from postgres import find_programs
+from harness.postgres import find_programs
 from tools import fetch_jars
 
 

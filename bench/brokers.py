@@ -8,12 +8,11 @@ import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
-from typing import IO
 
 from peers import kafka_java, kafka_properties
-from harness.runner.gateway import free_address
+from harness.ports import free_address
+from harness.process import Process
 
-STOP_SECONDS = 120
 CLUSTER_ID = "pgqueue-bench-startupA"
 
 
@@ -30,8 +29,8 @@ class Broker(abc.ABC):
         self.steps: dict[str, float] = {}
 
     @abc.abstractmethod
-    def launch(self, log: IO[bytes]) -> "subprocess.Popen[bytes]":
-        """Starts the broker without waiting until it is ready."""
+    def prepare(self, log: Path) -> Process:
+        """Runs the steps that precede the broker's start, and returns its process, which has not been launched yet."""
 
     def other_servers(self) -> list[int]:
         """The IDs of server processes that the broker has started, which may have detached from it."""
@@ -44,19 +43,11 @@ class Broker(abc.ABC):
 
     @contextlib.contextmanager
     def running(self) -> Iterator["subprocess.Popen[bytes]"]:
-        path = self.directory / "server.log"
-        with open(path, "ab") as log:
-            process = self.launch(log)
-        try:
-            yield process
-        except RuntimeError as error:
-            raise RuntimeError(f"{error}; see {path}") from error
-        finally:
-            process.terminate()
+        with self.prepare(self.directory / "server.log") as server:
             try:
-                process.wait(STOP_SECONDS)
-            finally:
-                process.kill()
+                yield server.process
+            except RuntimeError as error:
+                raise RuntimeError(f"{error}; see {server.log}") from error
 
 
 class StandaloneGateway(Broker):
@@ -69,12 +60,12 @@ class StandaloneGateway(Broker):
             subprocess.run([binary, "create-template", directory / "template"], check=True)
             self.command += ["--postgres-template", str(directory / "template")]
 
-    def launch(self, log: IO[bytes]) -> "subprocess.Popen[bytes]":
+    def prepare(self, log: Path) -> Process:
         # An inherited database URL would replace the PostgreSQL server that is to be measured.
         environment = {name: value for name, value in os.environ.items() if not name.startswith(("PG", "KAFKA_", "DATAHUB_"))}
         listener = f"PLAINTEXT://{self.bootstrap}"
         environment.update(KAFKA_LISTENERS=listener, KAFKA_ADVERTISED_LISTENERS=listener, KAFKA_LOG_DIRS=str(self.volume))
-        return subprocess.Popen(self.command, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+        return Process("the gateway", self.command, log, environment=environment)
 
     def other_servers(self) -> list[int]:
         files = list(self.volume.rglob("postmaster.pid"))
@@ -102,11 +93,12 @@ class ApacheKafka(Broker):
         sharing = ["-Xshare:on", f"-XX:SharedArchiveFile={archive}"] if self.has_archives else [f"-XX:ArchiveClassesAtExit={archive}"]
         return [*kafka_java(self.jars), *sharing, main_class, *arguments]
 
-    def launch(self, log: IO[bytes]) -> "subprocess.Popen[bytes]":
+    def prepare(self, log: Path) -> Process:
         started = time.monotonic()
         formatter = self.java("kafka.tools.StorageTool", "format", "--ignore-formatted", "-t", CLUSTER_ID, "-c", str(self.properties))
-        subprocess.run(formatter, stdin=subprocess.DEVNULL, stdout=log, stderr=log, check=True)
+        with open(self.directory / "format.log", "wb") as output:
+            subprocess.run(formatter, stdin=subprocess.DEVNULL, stdout=output, stderr=output, check=True)
         self.steps = {"format": time.monotonic() - started}
         broker = self.java("kafka.Kafka", str(self.properties))
         self.has_archives = True
-        return subprocess.Popen(broker, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+        return Process("Apache Kafka", broker, log)

@@ -7,7 +7,6 @@ import statistics
 import time
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, Optional
-from urllib.parse import urlsplit
 
 from peers import Gateway
 
@@ -29,7 +28,7 @@ class Console:
 
     def __init__(self, gateway: Gateway) -> None:
         self.gateway = gateway
-        self.connection = http.client.HTTPConnection(urlsplit(gateway.process.ready_url).netloc, timeout=60)
+        self.connection = http.client.HTTPConnection(gateway.process.http, timeout=60)
 
     def reconnect(self) -> None:
         self.connection.close()

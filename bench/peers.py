@@ -2,15 +2,14 @@
 
 import contextlib
 import shutil
-import signal
 import subprocess
-import time
 from pathlib import Path
 
 from kafka import Client
-from machine import ROOT, WORK, MemorySampler, cpu_seconds, resident_bytes
-from harness.runner.gateway import Gateway as Process
-from harness.runner.ports import free_port
+from machine import WORK, MemorySampler, cpu_seconds, resident_bytes
+from harness.gateway import Gateway as GatewayProcess
+from harness.ports import free_address
+from harness.process import Process
 
 
 #: Of a topic that keeps record batches as they come.
@@ -42,19 +41,20 @@ class Gateway(Server):
 
     def __init__(self, bench, database, *options, url=None):
         self.bench, self.database = bench, database
-        self.process = Process(bench.gateway, ["serve", "--database-url", url or bench.postgres.url(database), *options],
-                               WORK / "gateway.log")
+        self.process = GatewayProcess(bench.gateway, ["serve", "--database-url", url or bench.postgres.url(database), *options],
+                                      WORK / "gateway.log")
         self.bootstrap = self.process.kafka
-        self.pid = self.process.process.pid
 
     def __enter__(self):
+        self.process.launch()
+        self.pid = self.process.process.pid
         self.memory = MemorySampler(self.pid)
-        self.process.__enter__()
+        self.process.wait_until_ready()
         return self
 
     def __exit__(self, *failure):
         self.bench.resident.append(max(self.memory.stop()))
-        self.process.__exit__(*failure)
+        self.process.stop()
 
     def cpu_seconds(self):
         return cpu_seconds(self.pid)
@@ -75,7 +75,7 @@ def kafka_java(jars: Path) -> list[str]:
 
 def kafka_properties(bootstrap: str, data: Path) -> str:
     """The settings that a single node needs. All others keep Kafka's defaults."""
-    controller = f"127.0.0.1:{free_port()}"
+    controller = free_address()
     return f"""\
 process.roles=broker,controller
 node.id=1
@@ -100,37 +100,25 @@ class Kafka(Server):
     def __init__(self, tools):
         self.directory = WORK / "apache-kafka"
         self.java = kafka_java(tools.server_jars)
-        self.bootstrap = f"127.0.0.1:{free_port()}"
+        self.bootstrap = free_address()
 
     def __enter__(self):
         shutil.rmtree(self.directory, ignore_errors=True)
         self.directory.mkdir(parents=True)
         properties, log = self.directory / "server.properties", self.directory / "server.log"
         properties.write_text(kafka_properties(self.bootstrap, self.directory / "data"), encoding="utf-8")
-        with open(log, "wb") as out:
+        with open(self.directory / "format.log", "wb") as out:
             cluster = subprocess.run([*self.java, "kafka.tools.StorageTool", "random-uuid"], check=True,
                                      capture_output=True, text=True).stdout.split()[-1]
             subprocess.run([*self.java, "kafka.tools.StorageTool", "format", "-t", cluster, "-c", properties],
                            check=True, stdout=out, stderr=out)
-            self.process = subprocess.Popen([*self.java, "kafka.Kafka", properties], stdin=subprocess.DEVNULL,
-                                            stdout=out, stderr=out, start_new_session=True)
-        try:
-            self._wait(log)
-        except BaseException:
-            self.__exit__()
-            raise
+        self.process = Process("Apache Kafka", [*self.java, "kafka.Kafka", properties], log,
+                               lambda: b"Kafka Server started" in log.read_bytes())
+        self.process.start()
         return self
 
-    def _wait(self, log):
-        deadline = time.monotonic() + 120
-        while "Kafka Server started" not in log.read_text(encoding="utf-8", errors="replace"):
-            if self.process.poll() is not None or time.monotonic() > deadline:
-                raise RuntimeError(f"Apache Kafka did not start, see {log}")
-            time.sleep(0.2)
-
     def __exit__(self, *_):
-        self.process.send_signal(signal.SIGKILL)
-        self.process.wait()
+        self.process.kill()
         shutil.rmtree(self.directory / "data", ignore_errors=True)
 
     def of(self, lane):

@@ -3,13 +3,12 @@
 import os
 import re
 import secrets
-import shutil
 import subprocess
 import time
 from pathlib import Path
 
-import machine  # noqa: F401 - where `runner` is
-from harness.runner.ports import free_port
+import machine  # noqa: F401 - where `harness` is
+from harness import postgres
 
 #: All that differs from PostgreSQL's defaults, the same for the gateway and for the floor.
 SETTINGS = {
@@ -30,68 +29,15 @@ SETTINGS = {
     "listen_addresses": "127.0.0.1",
 }
 
-START_SECONDS = 60
 
-
-class Postgres:
-    """Runs between `with` and its end, in a directory that is made anew."""
+class Postgres(postgres.Postgres):
+    """Requires a password, and counts statements."""
 
     def __init__(self, directory, settings=SETTINGS, programs=None):
-        self.directory = Path(directory)
-        self.settings = settings
-        self.programs = programs or find_programs()
-        self.password = secrets.token_hex(16)
-        self.port = free_port()
-        # PostgreSQL refuses to run as root.
-        self.user = "postgres" if os.geteuid() == 0 else None
+        super().__init__(Path(directory), settings, programs, secrets.token_hex(16))
 
-    def __enter__(self):
-        shutil.rmtree(self.directory, ignore_errors=True)
-        self.directory.mkdir(parents=True)
-        if self.user:
-            shutil.chown(self.directory, self.user)
-        self._create_cluster()
-        with open(self.directory / "data/postgresql.conf", "a", encoding="utf-8") as out:
-            for name, value in {**self.settings, "port": self.port, "unix_socket_directories": self.directory}.items():
-                out.write(f"{name} = '{value}'\n")
-        self._run("pg_ctl", "start", "-D", "data", "-w", "-t", str(START_SECONDS), "-l", "log")
-        self.pid = int((self.directory / "data/postmaster.pid").read_text().split()[0])
-        try:
-            self._initialize()
-        except BaseException:
-            self.__exit__()
-            raise
-        return self
-
-    def _create_cluster(self):
-        password_file = self.directory / "password"
-        password_file.write_text(self.password)
-        if self.user:
-            shutil.chown(password_file, self.user)
-        self._run("initdb", "--pgdata", "data", "--username=postgres", "--auth=scram-sha-256",
-                  "--pwfile=password", "--encoding=UTF8", "--locale=C", "--no-instructions")
-
-    def _initialize(self):
+    def initialize(self):
         self.sql("postgres", "CREATE EXTENSION pg_stat_statements")
-
-    def __exit__(self, *_):
-        self._run("pg_ctl", "stop", "-D", "data", "-w", "-m", "immediate")
-        shutil.rmtree(self.directory)
-
-    def _run(self, program, *arguments):
-        # Into a file: pg_ctl leaves its standard output to the server, which would never close a pipe.
-        said = self.directory / f"{program}.log"
-        environment = {**os.environ, "LC_ALL": "C"}
-        as_user = {"user": self.user, "group": self.user, "extra_groups": []} if self.user else {}
-        with open(said, "wb") as out:
-            status = subprocess.run([self.programs / program, *arguments], cwd=self.directory, env=environment,
-                                    stdin=subprocess.DEVNULL, stdout=out, stderr=out, **as_user).returncode
-        if status:
-            raise RuntimeError(f"{program} failed:\n{said.read_text()}")
-
-    def url(self, database, port=None):
-        """`port`: of a proxy in front of this server."""
-        return f"postgres://postgres:{self.password}@127.0.0.1:{port or self.port}/{database}"
 
     def psql(self, database, *commands, timeout=3600):
         """What psql prints for commands of SQL or its own, unaligned."""
@@ -156,14 +102,3 @@ class Postgres:
             SELECT coalesce(sum(seq_tup_read + coalesce(idx_tup_fetch, 0)), 0)
             FROM pg_stat_user_tables WHERE relname LIKE 'metadata_queue_message%'
               AND relname NOT LIKE '%group_lease'"""))
-
-
-def find_programs():
-    """The directory of initdb and the like."""
-    found = shutil.which("initdb")
-    if found:
-        return Path(found).resolve().parent
-    versions = sorted(Path("/usr/lib/postgresql").glob("*/bin/initdb"), key=lambda path: int(path.parts[-3]))
-    if not versions:
-        raise RuntimeError("PostgreSQL is not installed: scripts/setup.sh bench")
-    return versions[-1].parent

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from peers import Gateway, gateway_on_new_database
-from harness.runner.gateway import free_address
+from harness.ports import free_address
 
 if TYPE_CHECKING:
     from run import Bench

@@ -18,7 +18,6 @@ import signal
 import subprocess
 import sys
 import time
-import urllib.request
 from pathlib import Path
 
 import report
@@ -27,8 +26,8 @@ from load import short
 from machine import ROOT, TICKS, WORK, cpu_seconds, cpu_seconds_with_children, facts, resident_bytes
 from postgres import SETTINGS, Postgres
 from run import stored, write
-from harness.runner.client import Failed
-from harness.runner.gateway import Gateway, free_address
+from harness.wait import Failed, wait_for
+from harness.gateway import Gateway
 from tools import COMPAT_TESTS, COMPAT_WORK, python, run
 
 
@@ -60,52 +59,41 @@ class Gateways:
     """Two on one database, each with addresses that it keeps."""
 
     def __init__(self, binary, url, length):
-        self.binary = binary
-        self.addresses = [(free_address(), free_address()) for _ in range(2)]
-        self.bootstrap = ",".join(kafka for kafka, _ in self.addresses)
-        self.options = [
+        options = [
             "serve", "--database-url", url, "--time-partition-interval", "1 hour",
             "--log-retention-check-interval-ms", int(length.retention_check * 1000),
             "--aggressive-retention-floor-seconds", int(length.retention / 10),
             "--topic", f"stream:6:retention.ms={int(length.retention * 1000)}", "--topic", "jobs:2",
         ]
-        self.processes, self.starts = [None, None], [0, 0]
+        self.gateways = [Gateway(binary, [*map(str, options), "--node-id", node], OUT / f"gateway-{node}.log") for node in "12"]
+        self.bootstrap = ",".join(gateway.kafka for gateway in self.gateways)
         #: What went wrong and is no reason to stop.
         self.failures = []
 
     def __enter__(self):
-        for index in range(2):
-            self.start(index)
+        with contextlib.ExitStack() as stack:
+            for gateway in self.gateways:
+                stack.enter_context(gateway)
+            self.running = stack.pop_all()
         return self
 
-    def __exit__(self, *failure):
-        with contextlib.ExitStack() as stack:
-            for process in self.processes:
-                if process:
-                    stack.push(process)
-
-    def start(self, index):
-        self.starts[index] += 1
-        log = OUT / f"gateway-{index + 1}-{self.starts[index]}.log"
-        process = Gateway(self.binary, [*map(str, self.options), "--node-id", str(index + 1)], log, self.addresses[index])
-        self.processes[index] = process.__enter__()
+    def __exit__(self, *_):
+        self.running.close()
 
     def restart(self, index):
-        process, self.processes[index] = self.processes[index], None
         try:
-            process.__exit__(None, None, None)
+            self.gateways[index].stop()
         except Failed as failure:
             self.failures.append(str(failure))
-        self.start(index)
+        self.gateways[index].start()
 
     def pids(self):
-        return [process.process.pid for process in self.processes]
+        return [gateway.process.pid for gateway in self.gateways]
 
     def metrics(self, index):
         """Series → value; none where the gateway did not answer."""
         try:
-            with urllib.request.urlopen(f"http://{self.addresses[index][1]}/metrics", timeout=30) as answer:
-                text = answer.read().decode()
+            text = "\n".join(self.gateways[index].metrics())
         except OSError as failure:
             self.failures.append(f"/metrics of gateway {index + 1}: {failure}")
             return {}
@@ -300,11 +288,8 @@ def all_on(stack, postgres, asked, length):
 
 def wait_for_groups(postgres, count):
     """Until so many are registered, each on its topic."""
-    deadline = time.monotonic() + PATIENCE
-    while postgres.number(DATABASE, "SELECT count(*) FROM queue.metadata_queue_consumer_registration") < count:
-        if time.monotonic() > deadline:
-            raise RuntimeError("not all groups register")
-        time.sleep(0.2)
+    registered = "SELECT count(*) FROM queue.metadata_queue_consumer_registration"
+    wait_for("all groups to register", lambda: postgres.number(DATABASE, registered) >= count, interval=0.2)
 
 
 def publish(out, found):

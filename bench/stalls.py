@@ -18,7 +18,8 @@ from pathlib import Path
 
 from kafka import Client
 from postgres import Postgres
-from harness.runner.gateway import Gateway
+from harness.gateway import Gateway
+from harness.wait import wait_for
 
 DATABASE = "stalls"
 MIB = 1 << 20
@@ -126,10 +127,8 @@ class Scenarios:
         self.postgres.drop(DATABASE)
 
     def wait_for_session(self, condition: str) -> None:
-        deadline = time.monotonic() + GIVE_UP_SECONDS
-        while not self.postgres.number(DATABASE, f"SELECT count(*) FROM pg_stat_activity WHERE {condition}"):
-            if time.monotonic() > deadline:
-                raise TimeoutError(f"no session with {condition}")
+        sessions = f"SELECT count(*) FROM pg_stat_activity WHERE {condition}"
+        wait_for(f"a session with {condition}", lambda: self.postgres.number(DATABASE, sessions), GIVE_UP_SECONDS, interval=0)
 
     def frozen(self) -> None:
         with self.installation() as frozen, self.gateway("2") as live, ThreadPoolExecutor() as threads:

@@ -1,11 +1,9 @@
 """A streaming standby of the benchmark's PostgreSQL server."""
 
-import time
 from pathlib import Path
 
 from postgres import Postgres
-
-REPLAY_SECONDS = 120
+from harness.wait import wait_for
 
 
 class Standby(Postgres):
@@ -15,19 +13,16 @@ class Standby(Postgres):
         super().__init__(directory, primary.settings, primary.programs)
         self.primary, self.password = primary, primary.password
 
-    def _create_cluster(self) -> None:
-        self._run("pg_basebackup", "--pgdata", "data", "--dbname", self.primary.url("postgres"), "--checkpoint=fast",
-                  "--write-recovery-conf")
+    def create_cluster(self, data: Path) -> None:
+        self.run("pg_basebackup", "--pgdata", data, "--dbname", self.primary.url("postgres"), "--checkpoint=fast",
+                 "--write-recovery-conf")
+        self.configure(data)
 
-    def _initialize(self) -> None:
+    def initialize(self) -> None:
         self.wait_for_replay()
 
     def wait_for_replay(self) -> None:
         """Waits until the standby is streaming and has replayed everything that the primary has flushed so far."""
         target = self.primary.sql("postgres", "SELECT pg_current_wal_flush_lsn()")[0][0]
-        deadline = time.monotonic() + REPLAY_SECONDS
-        while not self.number("postgres", f"""
-                SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming' AND pg_last_wal_replay_lsn() >= '{target}'"""):
-            if time.monotonic() > deadline:
-                raise RuntimeError(f"the standby did not replay {target} within {REPLAY_SECONDS} s")
-            time.sleep(0.05)
+        replayed = f"SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming' AND pg_last_wal_replay_lsn() >= '{target}'"
+        wait_for(f"the standby to replay {target}", lambda: self.number("postgres", replayed))

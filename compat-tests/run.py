@@ -13,8 +13,8 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(HERE))
 
 from harness.runner import admin, groups, matrix, suites, transactions  # noqa: E402
-from harness.runner.client import Failed  # noqa: E402
-from harness.runner.gateway import dev_gateway  # noqa: E402
+from harness.wait import Failed  # noqa: E402
+from harness.gateway import dev_gateway  # noqa: E402
 
 #: The folders that take part. A client that is missing here, or here and not there, fails the run.
 CLIENTS = (

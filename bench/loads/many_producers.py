@@ -10,6 +10,7 @@ import time
 from clients import ONE_BY_ONE
 from load import Load, Row, listed, thousands
 from peers import Gateway, gateway_on_new_database
+from harness.wait import wait_for
 
 PARTITIONS = 4
 WARM_UP_SECONDS = 3
@@ -65,11 +66,8 @@ class ManyProducers(Load):
     @staticmethod
     def wait_connected(server, topic, producers):
         """Every producer has its connection (it keeps the one that it began with), and records arrive."""
-        deadline = time.monotonic() + 120
-        while established(server.bootstrap) < len(producers) or server.records(topic, PARTITIONS) < len(producers):
-            if time.monotonic() > deadline:
-                raise RuntimeError("the producers did not connect within two minutes")
-            time.sleep(0.2)
+        wait_for("the producers to connect", interval=0.2,
+                 condition=lambda: established(server.bootstrap) >= len(producers) and server.records(topic, PARTITIONS) >= len(producers))
         time.sleep(WARM_UP_SECONDS)
 
     def rows(self, found):

@@ -7,8 +7,6 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
-from urllib.parse import urljoin
-from urllib.request import urlopen
 
 from bulk import PARTITIONS, produce_bulk
 from cpu_time import server_cpu
@@ -18,6 +16,7 @@ from load import Found, Load, Row, Sizes
 from machine import WORK
 from peers import Gateway, new_database
 from standby import Standby
+from harness.wait import wait_for
 
 if TYPE_CHECKING:
     from run import Bench
@@ -26,7 +25,6 @@ PRIMARY, REPLICA = "primary", "replica"
 CONSUMERS = 10
 DATABASE = "replica_reads"
 LIMIT = 0.1
-AVAILABLE_SECONDS = 60
 #: For this long, a gateway may treat the offsets that it has just seen as the end of the log, which it reads from the primary.
 RECENT_SECONDS = 2
 
@@ -80,13 +78,8 @@ class ReplicaReads(Load):
 
 
 def wait_for_replica(gateway: Gateway) -> None:
-    deadline = time.monotonic() + AVAILABLE_SECONDS
-    while time.monotonic() < deadline:
-        with urlopen(urljoin(gateway.process.ready_url, "/metrics"), timeout=AVAILABLE_SECONDS) as response:
-            if re.search(r"^pgqueue_gateway_replica_available\{.*\} 1\b", response.read().decode(), re.MULTILINE):
-                return
-        time.sleep(0.2)
-    raise RuntimeError(f"the gateway did not report the replica as available within {AVAILABLE_SECONDS} s; see {gateway.process.log}")
+    available = re.compile(r"pgqueue_gateway_replica_available\{.*\} 1\b")
+    wait_for(f"an available replica; see {gateway.process.log}", lambda: any(map(available.match, gateway.process.metrics())), interval=0.2)
 
 
 def consume(bench: "Bench", gateway: Gateway, cluster: Cluster, storage_format: str) -> None:

@@ -46,7 +46,7 @@ class SchemaLookup(Load):
         run(["go", "build", "-buildvcs=false", "-o", PROGRAM, "."], ROOT / "bench/http_get")
         with registry_on_new_database(bench, "schema_lookup") as registry:
             schema_id = registry.register("orders-value", schema("Order"))
-            endpoints = Endpoints(registry.gateway, {HEALTH: urljoin(registry.gateway.process.ready_url, "/health/live"),
+            endpoints = Endpoints(registry.gateway, {HEALTH: urljoin(registry.gateway.process.url, "/health/live"),
                                                      LOOKUP: f"http://{registry.address}/schemas/ids/{schema_id}"})
             for lane in self.lanes(bench):
                 self.measure(bench, lane, endpoints)

@@ -10,7 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from cluster import brokers
-from harness.runner.gateway import dev_gateway, free_address, set_password
+from harness.gateway import dev_gateway, set_password
+from harness.ports import free_address
 from harness.runner.own_tests import allowed, unnamed
 
 HERE = Path(__file__).resolve().parent
@@ -54,8 +55,8 @@ def kafka_go(binary, work):
 
     arguments = [*OPTIONS, *SOON, "--num-partitions", "1", "--sasl-enabled-mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
                  "--advertise", "PLAINTEXT://localhost:9092,SASL_PLAINTEXT://localhost:9093"]
-    addresses = (f"PLAINTEXT://{PLAIN},SASL_PLAINTEXT://{SASL}", free_address())
-    with dev_gateway(binary, work / "kafka-go.log", arguments, addresses) as (_, url), ThreadPoolExecutor(4) as pool:
+    listen = f"PLAINTEXT://{PLAIN},SASL_PLAINTEXT://{SASL}"
+    with dev_gateway(binary, work / "kafka-go.log", arguments, listen) as (_, url), ThreadPoolExecutor(4) as pool:
         set_password(binary, url, "adminplain", PASSWORD)
         yield from pool.map(run, listed)
     yield from unlisted("kafka-go", names)
@@ -120,8 +121,8 @@ def franz_go(binary, work):
                  "--sasl-oauthbearer-unsecured"]
     variables = {"KGO_SEEDS": address, "KGO_TEST_RF": "1", "KGO_TEST_SCRAM": f"admin:{PASSWORD}", "KGO_TEST_SCRAM_SEEDS": sasl,
                  "KGO_TEST_OAUTH_SEEDS": sasl}
-    addresses = (f"PLAINTEXT://{address},SASL_PLAINTEXT://{sasl}", free_address())
-    with dev_gateway(binary, work / "franz-go.log", arguments, addresses) as (_, url):
+    listen = f"PLAINTEXT://{address},SASL_PLAINTEXT://{sasl}"
+    with dev_gateway(binary, work / "franz-go.log", arguments, listen) as (_, url):
         set_password(binary, url, "admin", PASSWORD)
         yield from go_tests(work, "franz-go", allowed(HERE / "franz-go/settings.allow"), variables)
 
@@ -146,7 +147,9 @@ def rdkafka(binary, work):
     """With the broker ID and the defaults of the container that the tests expect."""
     address = free_address()
     arguments = ["--node-id", "1", "--num-partitions", "1", "--group-initial-rebalance-delay-ms", "0"]
-    yield from crate("rdkafka", binary, work, address, arguments, {"KAFKA_HOST": address})
+    librdkafka = work.parent / "librdkafka"
+    variables = {"KAFKA_HOST": address, "PKG_CONFIG_PATH": str(librdkafka), "LD_LIBRARY_PATH": str(librdkafka / "source/src")}
+    yield from crate("rdkafka", binary, work, address, arguments, variables)
 
 
 def rskafka(binary, work):
@@ -166,7 +169,7 @@ def crate(suite, binary, work, listen, arguments, variables):
     variables = {**variables, "CARGO_TARGET_DIR": str(work / "target"), "CARGO_PROFILE_DEV_DEBUG": "0"}
     command = ["cargo", "test", "--no-fail-fast", "--test", "*", "--"]
     names, _ = output(work, suite, [*command, "--list"], variables, f"{suite}-list")
-    with dev_gateway(binary, work / f"{suite}.log", arguments, (listen, free_address())) as (_, url):
+    with dev_gateway(binary, work / f"{suite}.log", arguments, listen) as (_, url):
         set_password(binary, url, "admin", PASSWORD)
         told, log = output(work, suite, [*command, "--test-threads", "4", *listed], variables)
     results = re.findall(r"^test (?:\w+::)*(\w+) \.\.\. (\w+)", told, re.MULTILINE)

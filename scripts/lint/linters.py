@@ -20,10 +20,10 @@ def language(path: Path) -> str:
 
 
 def is_test(path: Path) -> bool:
-    """Tests need no type annotations. compat-tests/targets holds tooling, not tests."""
+    """Tests need no type annotations. compat-tests/targets and the harness's own modules are tooling, not tests."""
     if path.name.startswith("test_") or "tests" in path.parts:
         return True
-    return path.is_relative_to("compat-tests") and not path.is_relative_to("compat-tests/targets")
+    return path.is_relative_to("compat-tests") and path.parent.as_posix() not in ("compat-tests/targets", "compat-tests/harness")
 
 
 def commands(root: Path, files: list[str]) -> list[list[str]]:

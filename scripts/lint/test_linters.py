@@ -14,6 +14,7 @@ class Selection(unittest.TestCase):
             ("bench/test_a.py", "", ["ruff"]),
             ("compat-tests/operations/upgrade/a.py", "", ["ruff"]),
             ("compat-tests/targets/a.py", "", ["ruff", "mypy"]),
+            ("compat-tests/harness/a.py", "", ["ruff", "mypy"]),
             ("a.sh", "", ["shellcheck"]),
             ("run", "#!/usr/bin/env bash\n", ["shellcheck"]),
             ("tool", "#!/usr/bin/env python3\n", ["ruff", "mypy"]),

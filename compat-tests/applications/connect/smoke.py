@@ -12,8 +12,9 @@ import traceback
 import uuid
 from pathlib import Path
 
-from harness.runner.ports import free_port
-from worker import JAVA, SESSION, Worker, process, wait, write_properties
+from harness.ports import free_port
+from harness.wait import wait_for
+from worker import JAVA, SESSION, Worker, process, write_properties
 
 REFERENCE = Path(__file__).parents[2] / "harness/apache-kafka/server.sh"
 PAGE = Path(__file__).parents[3] / "docs/migration.md"
@@ -40,8 +41,8 @@ def two_workers_one_of_which_is_killed(server, jars, folder, run):
     with contextlib.ExitStack() as stack:
         workers = [Worker(stack, server, jars, plugins, folder, run) for _ in range(2)]
         for name, config in connectors.items():
-            wait(f"{name} is taken", lambda: workers[0].ask(f"/connectors/{name}/config", "PUT", config))
-        wait("both run", lambda: all(workers[0].runs(name) for name in connectors))
+            wait_for(f"{name} is taken", lambda: workers[0].ask(f"/connectors/{name}/config", "PUT", config))
+        wait_for("both run", lambda: all(workers[0].runs(name) for name in connectors))
 
         lines = []
 
@@ -51,7 +52,7 @@ def two_workers_one_of_which_is_killed(server, jars, folder, run):
             with source.open("a") as out:
                 out.writelines(f"{line}\n" for line in new)
             # At least once: after the worker's end some come again.
-            wait("all lines arrive", lambda: sink.exists() and set(sink.read_text().splitlines()) == set(lines))
+            wait_for("all lines arrive", lambda: sink.exists() and set(sink.read_text().splitlines()) == set(lines))
 
         pass_on(1_000)
         killed = next(worker for worker in workers
@@ -59,7 +60,7 @@ def two_workers_one_of_which_is_killed(server, jars, folder, run):
         workers.remove(killed)
         killed.process.send_signal(signal.SIGKILL)
         pass_on(1_000)
-        wait("a connector is deleted", lambda: workers[0].ask("/connectors/source", "DELETE") is not None)
+        wait_for("a connector is deleted", lambda: workers[0].ask("/connectors/source", "DELETE") is not None)
 
 
 @contextlib.contextmanager
@@ -98,7 +99,7 @@ def mirror(clusters, jars, folder, run):
     with process(folder / "mirror.log", *command):
         for source, target in (("gateway", "apache"), ("apache", "gateway")):
             sent = {f"{source} {number}" for number in range(500)}
-            wait(f"{source} to {target}", lambda: read(clusters[target], f"{source}.{run}-{source}") == sent)
+            wait_for(f"{source} to {target}", lambda: read(clusters[target], f"{source}.{run}-{source}") == sent)
 
 
 def moving_as_the_page_says(server, jars, folder, run):
@@ -126,11 +127,11 @@ def moving_as_the_page_says(server, jars, folder, run):
             return subprocess.run(f"./{command}", shell=True, cwd=folder, capture_output=True, text=True, check=False).stdout
 
         with process(folder / "mirror.log", "sh", "-c", f"cd {folder} && exec ./{maker}"):
-            wait("all records are there", lambda: len(read(server, topic)) == 500)
+            wait_for("all records are there", lambda: len(read(server, topic)) == 500)
             expected = said(old_offsets)
             assert expected.startswith(f"{topic}:0:"), expected
             assert said(new_offsets) == expected
-            wait("the group is there", lambda: re.search(rf"^{group} +{topic} +\d+ +\d+", said(describe), re.M))
+            wait_for("the group is there", lambda: re.search(rf"^{group} +{topic} +\d+ +\d+", said(describe), re.M))
 
 
 def read(server, topic):

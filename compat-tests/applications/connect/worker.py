@@ -1,29 +1,18 @@
-"""A worker of Kafka Connect, and what its tests wait with."""
+"""A worker of Kafka Connect."""
 
 import contextlib
 import json
 import subprocess
-import time
 import urllib.error
 import urllib.request
 
-from harness.runner.ports import free_port
+from harness.ports import free_port
 
-#: Seconds for what must come. A group waits SESSION for a member that was killed.
-PATIENCE = 120
 #: In ms, as short as brokers allow.
 SESSION = 6_000
 
 JAVA = ["java", "-Xms64m", "-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
         "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
-
-
-def wait(what, is_done):
-    deadline = time.monotonic() + PATIENCE
-    while not is_done():
-        if time.monotonic() > deadline:
-            raise AssertionError(f"{what} within {PATIENCE} s: no")
-        time.sleep(0.2)
 
 
 def write_properties(path, properties):

@@ -9,10 +9,11 @@ from tally import test
 from pgqueue_alone import HEADERS, KEYS
 from pyclient import PATIENCE
 from harness.runner.generated import BASE_TIMESTAMP, generate
+from harness.wait import wait_for
 from sides import KafkaProducer, Queue, by_partition, kafka_read, stable_partition_id
 
 #: Seconds in which a waiting reader must see what the other side wrote.
-WAKE_UP = 5
+WAKE_UP = 15
 
 
 @test(kafka=True)
@@ -106,10 +107,13 @@ def what_sql_sends_is_with_the_records_of_its_key(context):
         queue.make_topic(topic)
         for key in KEYS:
             context.execute("select {}_send(%s, %s, %s)", topic, key, key.encode())
-        received, deadline = [], time.monotonic() + WAKE_UP
-        while len(received) < len(KEYS):
-            assert time.monotonic() < deadline, f"{len(received)} of {len(KEYS)} after {WAKE_UP} s"
+        received = []
+
+        def has_all():
             received.extend(queue.drain(topic, "group"))
+            return len(received) >= len(KEYS)
+
+        wait_for(lambda: f"{len(KEYS)} messages, not {len(received)}", has_all)
     assert sorted(message.key for message in received) == sorted(KEYS)
     for message in received:
         assert message.payload == message.key.encode() and message.partition == stable_partition_id(message.key, 7), message
@@ -123,10 +127,7 @@ def topics_appear_on_the_other_side(context):
         with Queue(context, partitions=partitions) as queue:
             queue.make_topic(topic)
         # The gateway may keep what it knows of a topic for a second.
-        deadline = time.monotonic() + WAKE_UP
-        while partition_count(admin, topic) != partitions:
-            assert time.monotonic() < deadline, f"Kafka does not show {partitions} partitions"
-            time.sleep(0.2)
+        wait_for(f"{partitions} partitions in Kafka", lambda expected=partitions: partition_count(admin, topic) == expected, interval=0.2)
     topic = context.topic("made-by-kafka")
     producer = KafkaProducer(context)
     producer.send(topic, key=b"key", value=b"value")

@@ -10,6 +10,7 @@ from tally import test
 from pgqueue_alone import KEYS
 from pyclient import PATIENCE
 from sides import KafkaProducer, Queue, by_partition, kafka_read
+from harness.wait import wait_for
 
 #: Seconds after which a writer that has not ended hangs: Postgres breaks a deadlock after one.
 LIMIT = 150
@@ -212,16 +213,13 @@ def check_values(writers, read):
 
 
 def check_no_lock_left(context):
-    deadline = time.monotonic() + 5
-    while True:
-        locks = context.rows(
+    def locks():
+        return context.rows(
             "select pid, granted from pg_locks where locktype = 'advisory' "
             "and database = (select oid from pg_database where datname = current_database())"
         )
-        if not locks:
-            return
-        assert time.monotonic() < deadline, f"advisory locks left: {locks}"
-        time.sleep(0.2)
+
+    wait_for(lambda: f"the release of the advisory locks {locks()}", lambda: not locks(), interval=0.2)
 
 
 @test(kafka=True)

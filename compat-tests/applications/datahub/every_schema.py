@@ -12,7 +12,7 @@ import suite  # noqa: F401 - registers every test
 from tally import Tally
 from history import History
 from real_file import RealFile
-from harness.runner.gateway import Gateway, dev_gateway
+from harness.gateway import Gateway, dev_gateway
 from schema_again import run_datahub_setup
 from sides import Context
 

@@ -16,6 +16,7 @@ from group_consumers import SESSION, VISIBLE, KafkaMember, PgQueueWorker
 from tally import test
 from pgqueue_alone import KEYS
 from sides import KafkaProducer, Queue
+from harness.wait import wait_for
 
 #: How often the kinds change in a test with turns.
 TURNS = int(os.environ.get("GROUP_TURNS", "4"))
@@ -28,12 +29,7 @@ RUN_OUT = 45 + 6
 
 
 def wait(until, what, patience=PATIENCE, consumers=()):
-    deadline = time.monotonic() + patience
-    while not until():
-        for consumer in consumers:
-            consumer.check()
-        assert time.monotonic() < deadline, f"not within {patience} s: {what}"
-        time.sleep(0.02)
+    wait_for(what, until, patience, 0.02, lambda: [consumer.check() for consumer in consumers])
 
 
 class Log:

@@ -16,7 +16,7 @@ source "$here/../../harness/common/python-client.sh"
 venv=$compat_work/datahub/venv
 
 python() {
-  PYTHONPATH=$common:$here PYTHONDONTWRITEBYTECODE=1 exec "$venv/bin/python" "$@"
+  PYTHONPATH=$here/../..:$common:$here PYTHONDONTWRITEBYTECODE=1 exec "$venv/bin/python" "$@"
 }
 
 case "${1:-}" in

@@ -2,19 +2,15 @@
 
 import argparse
 import sys
-from pathlib import Path
 
-# The records that the matrix of clients uses as well.
-sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
-
-import both_ways  # noqa: E402, F401
-import concurrent_writers  # noqa: E402, F401
-import one_group  # noqa: E402, F401
-import pgqueue_alone  # noqa: E402, F401
-import queue_handover  # noqa: E402, F401
-import schema_again  # noqa: E402, F401
-from tally import Tally  # noqa: E402
-from sides import Context  # noqa: E402
+import both_ways  # noqa: F401
+import concurrent_writers  # noqa: F401
+import one_group  # noqa: F401
+import pgqueue_alone  # noqa: F401
+import queue_handover  # noqa: F401
+import schema_again  # noqa: F401
+from tally import Tally
+from sides import Context
 
 
 def main():

@@ -18,8 +18,9 @@ COMPAT = Path(__file__).resolve().parents[2]
 PAGE = COMPAT.parent / "docs/debezium.md"
 sys.path[:0] = [str(COMPAT), str(COMPAT / "applications/connect")]
 
-from harness.runner.gateway import Gateway, data_dir, url_of  # noqa: E402
-from worker import Worker, process, wait  # noqa: E402
+from harness.gateway import Gateway, data_dir, url_of  # noqa: E402
+from harness.wait import wait_for  # noqa: E402
+from worker import Worker, process  # noqa: E402
 
 #: What the application does at a time, each line a transaction. Each tells its changes in their order: Debezium's letter,
 #: the key, and the amount if the row is still there.
@@ -134,23 +135,23 @@ class Table:
         rows = [row.split("|") for row in sql(database, "TABLE orders")]
         self.application.changes = [("r", int(key), int(amount)) for key, amount in rows]
         self.worker = start_worker()
-        wait("Connect serves", lambda: self.worker.ask("/connectors") == [])
+        wait_for("Connect serves", lambda: self.worker.ask("/connectors") == [])
         subprocess.run(page.connector(database, self.worker.port), shell=True, check=True, capture_output=True)
-        wait("the topic is there", lambda: "shop.public.orders" in topics(server))
+        wait_for("the topic is there", lambda: "shop.public.orders" in topics(server))
         self.captured = Captured(stack, folder, server, "shop.public.orders")
 
     def is_captured(self):
         return self.captured.has(self.application.changes)
 
     def every_change_arrives_in_order_though_the_worker_is_killed(self):
-        wait("the snapshot is there", self.is_captured)
+        wait_for("the snapshot is there", self.is_captured)
         with self.application:
             least = self.captured.count() + 100
-            wait("changes arrive", lambda: self.captured.count() > least)
+            wait_for("changes arrive", lambda: self.captured.count() > least)
             self.worker.process.send_signal(signal.SIGKILL)
             self.worker = self.start_worker()
-            wait("the connector runs again", lambda: self.worker.runs("orders"))
-        wait("all changes are there", self.is_captured)
+            wait_for("the connector runs again", lambda: self.worker.runs("orders"))
+        wait_for("all changes are there", self.is_captured)
         self.captured.check(self.application.changes)
 
     def nothing_else_is_captured(self):
@@ -161,7 +162,7 @@ class Table:
         subprocess.run(["kcat", "-P", "-b", self.server, "-t", "other"], check=True, input=b"record\n" * 1000)
         [written] = sql(self.database, "SELECT pg_current_wal_lsn()")
         slot = f"SELECT confirmed_flush_lsn >= '{written}' FROM pg_replication_slots WHERE slot_name = 'orders'"
-        wait("the slot moves on", lambda: sql(self.database, slot) == ["t"])
+        wait_for("the slot moves on", lambda: sql(self.database, slot) == ["t"])
 
     def check_warns_only_without_the_documented_timeout(self):
         def warns():

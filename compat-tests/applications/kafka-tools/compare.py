@@ -14,8 +14,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from deliberate import ELSE, TOOLS
-from harness.runner.client import Failed
-from harness.runner.gateway import dev_gateway
+from harness.wait import Failed
+from harness.gateway import dev_gateway
 
 PAGE = Path(__file__).resolve().parents[3] / "docs/differences.md"
 #: Where the jars of each version are.

@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from compare import JAVA, PROPERTIES
-from harness.runner.gateway import dev_gateway
+from harness.gateway import dev_gateway
 
 ROUNDS = int(os.environ.get("CHAOS_ROUNDS", "4"))
 TRANSACTION = 500

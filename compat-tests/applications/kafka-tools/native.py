@@ -20,9 +20,9 @@ from typing import Callable
 
 import native_fixtures
 from compare import JAVA
-from harness.runner.client import Failed
-from harness.runner.gateway import dev_gateway, free_address
-from harness.runner.ports import free_port
+from harness.wait import Failed
+from harness.gateway import dev_gateway
+from harness.ports import free_address, free_port
 
 SCRIPT = Path(__file__).with_name("native-commands.txt")
 COMMAND_SECONDS = 120
@@ -199,7 +199,7 @@ def run_both(gateway: Path, work: Path) -> tuple[int, int]:
         "--num-partitions": "1",
     }
     arguments = [f"{name}={value}" for name, value in options.items()]
-    with dev_gateway(gateway, directory / "gateway.log", arguments, (listeners, free_address())):
+    with dev_gateway(gateway, directory / "gateway.log", arguments, listeners):
         native = Native(binary, server, directory)
         with java_tools(server, work, directory) as java:
             expected = transcript(script, java, native)

@@ -14,6 +14,7 @@ work=${COMPAT_WORK:-$(cd "$here/../../.." && pwd)/.dev/compat}/kafka-tools
 kafka=$here/../../harness/apache-kafka/server.sh
 reference=$work/reference
 source "$here/../../harness/java/jars.sh"
+source "$here/../../harness/common/ports.sh"
 
 build() {
   fetch_jars "$here" "$work" && fetch_jars "$here/3.9" "$work/3.9" || return
@@ -25,7 +26,7 @@ compare() {
   local port
   build || return
   "$kafka" stop "$reference" && rm -rf "$reference" || return
-  port=$(python3 "$here/../../harness/runner/ports.py")
+  reserve_port port
   trap '"$kafka" stop "$reference"' EXIT
   "$kafka" start "$reference" "$port" || return
   PYTHONPATH=$here/../.. PYTHONDONTWRITEBYTECODE=1 python3 "$here/compare.py" "127.0.0.1:$port" "$1" "$work"

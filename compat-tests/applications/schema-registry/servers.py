@@ -10,7 +10,8 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from confluent_kafka.schema_registry import SchemaRegistryClient
 from orders import WORK
-from harness.runner.gateway import Gateway, dev_gateway, free_address
+from harness.gateway import Gateway, dev_gateway
+from harness.ports import free_address
 
 TIMEOUT_SECONDS = 30
 
@@ -69,7 +70,7 @@ class Server:
         url = urlsplit(self.database_url)._replace(path=f"/{database}").geturl()
         kafka, registry = free_address(), free_address()
         arguments = ["serve", "--database-url", url, "--schema-registry-listen", registry]
-        with Gateway(self.binary, arguments, WORK / f"{database}.log", (scheme + kafka, free_address())):
+        with Gateway(self.binary, arguments, WORK / f"{database}.log", scheme + kafka):
             yield Server(self.binary, url, kafka, f"http://{registry}")
 
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 from checks import assert_equal, for_each, registry_error
 from confluent_kafka.schema_registry import Schema, header_schema_id_serializer
 from orders import FORMATS, ORDERS, REFERENCE_NAMES
-from harness.runner.gateway import set_password
+from harness.gateway import set_password
 from serializers import order_schema, read, schema_id, serialize
 
 V1, V2 = ORDERS["v1"], ORDERS["v2"]

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import test_clients
-from harness.runner.gateway import dev_gateway
+from harness.gateway import dev_gateway
 
 JAVA_TIMEOUT_SECONDS = 600
 #: Short locks, and compaction while a test waits for it.

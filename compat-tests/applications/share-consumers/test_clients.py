@@ -2,11 +2,11 @@
 
 import os
 import subprocess
-import time
 from contextlib import closing
 
 from confluent_kafka import AcknowledgeType, Producer, ShareConsumer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
+from harness.wait import wait_for
 
 PATIENCE = 60
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
@@ -44,9 +44,7 @@ class Queue:
 
 
 def receive(consumer):
-    deadline = time.monotonic() + PATIENCE
-    while not (messages := list(consumer.poll(0.2))):
-        assert time.monotonic() < deadline, "timed out waiting for records"
+    messages = wait_for("records", lambda: list(consumer.poll(0.2)), PATIENCE, interval=0)
     assert not any(message.error() for message in messages), [message.error() for message in messages]
     return messages
 

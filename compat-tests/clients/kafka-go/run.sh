@@ -10,7 +10,7 @@ work=$(cd "$work" && pwd)
 case ${1-} in
 build)
 	# The version stamp would need a git checkout that git trusts.
-	cd "$here" && go build -buildvcs=false -o "$work/client" .
+	cd "$here" && flock "$work/build.lock" go build -buildvcs=false -o "$work/client" .
 	;;
 *)
 	exec "$work/client" "$@"

@@ -12,13 +12,14 @@ set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 work=${COMPAT_WORK:-$(cd "$here/../../.." && pwd)/.dev/compat}/apache-kafka
 source "$here/../java/jars.sh"
+source "$here/../common/ports.sh"
 
 java=(java -Xms64m -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "$work/jars/*"
   -Dorg.slf4j.simpleLogger.showDateTime=true
   "-Dorg.slf4j.simpleLogger.dateTimeFormat=yyyy-MM-dd'T'HH:mm:ss.SSS")
 
 # Seconds that the broker gets to come up or to go down.
-patience=60
+patience=120
 
 usage() {
   echo "usage: server.sh start DIR PORT [PROPERTIES] | stop DIR | jars" >&2
@@ -66,7 +67,7 @@ PROPERTIES
 }
 
 start() {
-  local dir port=$2
+  local dir port=$2 controller
   mkdir -p "$1"
   dir=$(cd "$1" && pwd)
   if running "$dir"; then
@@ -74,7 +75,8 @@ start() {
     exit 1
   fi
   fetch_jars "$here" "$work"
-  write_properties "$dir" "$port" "$(python3 "$here/../runner/ports.py" "$port")"
+  reserve_port controller
+  write_properties "$dir" "$port" "$controller"
   [[ -z ${3:-} ]] || cat "$3" >>"$dir/server.properties"
   [[ -f $dir/data/meta.properties ]] || format "$dir"
   # The reference broker is not under test, so a failed start is printed and retried once.

@@ -19,6 +19,7 @@ import time
 import traceback
 
 from harness.runner.server import Server
+from harness.wait import wait_for
 
 #: Seconds until an application has started and done its work.
 PATIENCE = 180
@@ -128,13 +129,10 @@ class Smoke:
         return subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, check=True).stdout
 
     def wait(self, what, condition):
-        deadline = time.monotonic() + PATIENCE
-        while not condition():
-            if self.process.poll() is not None:
-                raise AssertionError(f"the application ended by itself with {self.process.returncode}")
-            if time.monotonic() > deadline:
-                raise AssertionError(f"not within {PATIENCE} s: {what}")
-            time.sleep(0.5)
+        def check_running():
+            assert self.process.poll() is None, f"the application ended by itself with {self.process.returncode}"
+
+        wait_for(what, condition, PATIENCE, 0.5, check_running)
 
 
 def amount(index, number):

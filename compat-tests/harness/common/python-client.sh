@@ -3,24 +3,25 @@
 
 common=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 compat_work=${COMPAT_WORK:-$(cd "$common/../../.." && pwd)/.dev/compat}
+source "$common/lock.sh"
 
-# An environment in DIR with exactly the pinned packages of REQUIREMENTS, made anew when either they
+# An environment in DIR with exactly the pinned packages of REQUIREMENTS..., made anew when either they
 # or the interpreter changed. Every package is named there, so pip resolves nothing by itself.
-make_venv() {
-  local dir=$1 requirements=$2 want
-  want=$(python3 -c 'import sys; print(sys.version)' && cat "$requirements")
+make_venv() (
+  local dir=$1 requirements=("${@:2}") want
+  lock "$dir.lock"
+  want=$(python3 -c 'import sys; print(sys.version)' && cat "${requirements[@]}")
   [[ -f $dir/made-from && $(<"$dir/made-from") == "$want" ]] && return
   rm -rf "$dir"
-  mkdir -p "$(dirname "$dir")"
   if ! python3 -m venv "$dir" >"$dir.log" 2>&1; then
     # Debian and Ubuntu keep the module in a package of its own.
     install_debian_package python3-venv
     rm -rf "$dir"
     python3 -m venv "$dir" >"$dir.log" 2>&1 || { cat "$dir.log" >&2; return 1; }
   fi
-  "$dir/bin/python" -m pip install --quiet --disable-pip-version-check --no-deps -r "$requirements"
+  "$dir/bin/python" -m pip install --quiet --disable-pip-version-check --no-deps "${requirements[@]/#/--requirement=}"
   printf '%s\n' "$want" >"$dir/made-from"
-}
+)
 
 install_debian_package() {
   if [[ $(id -u) -ne 0 ]] || ! command -v apt-get >/dev/null; then

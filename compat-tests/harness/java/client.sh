@@ -10,6 +10,7 @@ work=${COMPAT_WORK:-$(cd "$here/../../.." && pwd)/.dev/compat}/${folder##*/}
 source "$here/jars.sh"
 
 build() {
+  lock "$work/build.lock"
   fetch_jars "$folder" "$work"
   # The jars matter too: a release with another API has to be compiled against.
   local source

@@ -3,8 +3,11 @@
 # fetch_jars FOLDER OUT: copies the run-time jars that FOLDER/pom.xml pins into OUT/jars.
 # Does nothing, and starts no Maven, when OUT already holds the jars of this very pom.xml.
 
-fetch_jars() {
+source "$(dirname "${BASH_SOURCE[0]}")/../common/lock.sh"
+
+fetch_jars() (
   local pom=$1/pom.xml out=$2
+  lock "$out/jars.lock"
   cmp -s "$pom" "$out/pom.fetched" && return 0
   local program
   for program in java mvn; do
@@ -12,7 +15,6 @@ fetch_jars() {
     echo "missing: $program (Debian, Ubuntu: default-jdk-headless, maven)" >&2
     return 1
   done
-  mkdir -p "$out"
   rm -rf "$out/jars" "$out/pom.fetched"
   # Maven's own output is of use only when it fails.
   if ! mvn -B -f "$pom" dependency:copy-dependencies \
@@ -21,4 +23,4 @@ fetch_jars() {
     return 1
   fi
   cp "$pom" "$out/pom.fetched"
-}
+)

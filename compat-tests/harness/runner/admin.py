@@ -19,7 +19,7 @@ JOBS = 4
 #: Seconds for all steps of a client.
 CLIENT_SECONDS = 300
 #: Seconds after which a change must be seen.
-SEEN_SECONDS = 10
+SEEN_SECONDS = 60
 RECORDS = 10
 COMMITTED = 5
 

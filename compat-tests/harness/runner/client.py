@@ -7,15 +7,12 @@ import subprocess
 import threading
 from pathlib import Path
 
+from ..wait import Failed
 from .capability import for_group
 
 BUILD_SECONDS = 1800
 VERB_SECONDS = 180
 SUITE_SECONDS = 1800
-
-
-class Failed(Exception):
-    """A verb that ended with an error, or did not end."""
 
 
 class Client:

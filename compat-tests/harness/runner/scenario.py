@@ -7,6 +7,7 @@ import signal
 import threading
 import time
 
+from ..wait import wait_for
 from .client import Failed
 from .history import History
 from .load import Load
@@ -164,23 +165,15 @@ class Scenario:
         """Until everything is read and committed; the load stands still."""
         self.wait_read_on()
         ends = {partition: end for partition, end in self.load.ends().items() if end}
-        deadline = time.monotonic() + PATIENCE
-        while self.committed() != ends:
-            if time.monotonic() > deadline:
-                raise Failed(f"not within {PATIENCE} s: {ends} committed, but {self.committed()}")
-            time.sleep(0.1)
+        wait_for(lambda: f"{ends} committed, not {self.committed()}", lambda: self.committed() == ends, PATIENCE, 0.1)
 
     def committed(self):
         return self.server.committed(self.group, self.topic, self.partitions)
 
     def wait_group(self, what, condition):
         """Until what DescribeGroups says is so."""
-        deadline = time.monotonic() + PATIENCE
-        while not condition(group := self.server.group(self.group)):
-            self.watch.raise_error()
-            if time.monotonic() > deadline:
-                raise Failed(f"not within {PATIENCE} s: {what}, the group is {group}")
-            time.sleep(0.02)
+        wait_for(lambda: f"{what}; the group is {self.server.group(self.group)}", lambda: condition(self.server.group(self.group)),
+                 PATIENCE, 0.02, self.watch.raise_error)
 
     # The end.
 

@@ -4,7 +4,6 @@ import contextlib
 import io
 import json
 import unittest
-from unittest import mock
 
 from .admin import NO_GROUP, OPERATIONS, Error, cases, fits, possible, step
 from .capability import beyond, for_group, for_verb
@@ -13,7 +12,6 @@ from .expected import Mismatch, Topic, line_of
 from .generated import LARGEST_VALUE, generate
 from .history import Event, History, heard
 from .matrix import Tally, produce
-from .ports import free_port
 from .suites import add_counts
 
 EVERYTHING = {
@@ -349,13 +347,6 @@ class Capability(unittest.TestCase):
     def test_a_misspelt_capability_is_refused(self):
         with self.assertRaises(ValueError):
             for_verb({**EVERYTHING, "header": True}, "consume")
-
-
-class Ports(unittest.TestCase):
-    def test_a_port_is_not_returned_again_before_its_server_listens(self):
-        first, second = free_port(), free_port()
-        with mock.patch("random.choice", side_effect=[first, second, *range(12_000, 12_100)]):
-            self.assertNotIn(free_port(), (first, second))
 
 
 if __name__ == "__main__":

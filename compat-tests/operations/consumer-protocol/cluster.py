@@ -9,7 +9,7 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from deployment import QUIET
 from peer import Closed, Connection
-from harness.runner.client import Failed
+from harness.wait import Failed
 from harness.runner.watch import PATIENCE
 
 #: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR

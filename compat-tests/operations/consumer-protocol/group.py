@@ -1,9 +1,8 @@
 """A group of real clients under load, and the conditions that the tests wait for."""
 
-import time
 
 from cluster import Cluster
-from harness.runner.client import Failed
+from harness.wait import Failed, wait_for
 from harness.runner.scenario import Scenario
 from harness.runner.watch import PATIENCE
 
@@ -38,15 +37,13 @@ class Group(Scenario):
 
     def wait(self, what, pending):
         """Polls until `pending` returns nothing. Otherwise it returns the state to report after the deadline."""
-        deadline = time.monotonic() + PATIENCE
-        while state := pending():
-            self.watch.raise_error()
-            for member in self.running:
-                if member.process.poll() is not None:
-                    raise Failed(f"{member.name} exited with status {member.process.returncode}; see {member.log}")
-            if time.monotonic() > deadline:
-                raise Failed(f"timed out waiting for {what}: {state}")
-            time.sleep(0.1)
+        wait_for(lambda: f"{what}: {pending()}", lambda: not pending(), PATIENCE, 0.1, self.check_members)
+
+    def check_members(self):
+        self.watch.raise_error()
+        for member in self.running:
+            if member.process.poll() is not None:
+                raise Failed(f"{member.name} exited with status {member.process.returncode}; see {member.log}")
 
     def wait_stable(self):
         """Waits until the running members and the coordinator agree on a balanced assignment, and all records are read."""

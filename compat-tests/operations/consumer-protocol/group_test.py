@@ -47,7 +47,7 @@ class GroupTest(Deployment):
 
     def coordinator(self, group):
         address = group.server.coordinator(group.group)
-        return next(node for node in self.nodes if node.addresses[0] == address)
+        return next(node for node in self.nodes if node.kafka == address)
 
     def clients(self, *names):
         clients = [Client(Path(__file__).resolve().parents[2] / "clients" / name, self.work) for name in names]

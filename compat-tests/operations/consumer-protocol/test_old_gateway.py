@@ -9,7 +9,7 @@ import time
 from cases_groups import commit, join
 from cluster import Cluster, error_codes, partitions_of
 from group_test import CONFLUENT, FRANZ_GO, GroupTest
-from server import wait_for
+from harness.wait import wait_for
 
 SESSION_TIMEOUT = 20
 TOPIC, PARTITIONS = "upgraded", 4
@@ -81,7 +81,7 @@ class OldGateway(GroupTest):
         self.assertEqual(len(owners), PARTITIONS)
 
         self.hand_over(self.new, self.old)
-        self.assertEqual(self.cluster.coordinator("g"), self.old.addresses[0])
+        self.assertEqual(self.cluster.coordinator("g"), self.old.kafka)
         expired = time.monotonic() + SESSION_TIMEOUT + 1
         self.assert_requests_are_rejected("g")
         self.expire_offsets()

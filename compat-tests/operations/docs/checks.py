@@ -10,7 +10,7 @@ from pathlib import Path
 
 import blocks
 import consumers
-from harness.runner.client import Failed
+from harness.wait import Failed
 from sandbox import sandbox_factory
 
 ROOT = Path(__file__).resolve().parents[3]

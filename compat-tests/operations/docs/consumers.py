@@ -5,7 +5,7 @@ import threading
 from pathlib import Path
 
 import blocks
-from harness.runner.client import Failed
+from harness.wait import Failed
 from sandbox import TIMEOUT, WORK
 
 ROOT = Path(__file__).resolve().parents[3]

@@ -4,16 +4,15 @@ import contextlib
 import os
 import re
 import shutil
-import signal
 import subprocess
-import time
 from functools import partial
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from harness.runner.client import Failed
-from harness.runner.gateway import dev_gateway
-from harness.runner.ports import free_port
+from harness.wait import Failed
+from harness.gateway import dev_gateway
+from harness.ports import free_port
+from harness.process import Process, responds
 
 WORK = Path(os.environ["COMPAT_WORK"]).resolve()
 TIMEOUT = 120
@@ -107,18 +106,12 @@ class Sandbox:
         self.stop_gateway()
         log = self.folder / "gateway.log"
         command = self.localize(code).replace("pgqueue-gateway serve", "exec pgqueue-gateway serve")
-        with log.open("ab") as output:
-            self.gateway = subprocess.Popen([*BASH, command], cwd=self.folder, env=self.environment, stdout=output, stderr=output)
         scheme = "https" if re.search(r"--http-security-protocol \w*SSL", code) else "http"
-        probe = ["curl", "-fsk", "-m", "5", "--noproxy", "*", "-o", os.devnull, self.localize(f"{scheme}://127.0.0.1:9644/health/ready")]
-        deadline = time.monotonic() + TIMEOUT
-        while subprocess.call(probe) != 0:
-            if self.gateway.poll() is not None or time.monotonic() > deadline:
-                raise Failed(f"the gateway did not become ready:\n{log.read_text()}")
-            time.sleep(0.1)
+        ready = self.localize(f"{scheme}://127.0.0.1:9644/health/ready")
+        self.gateway = Process("the gateway", [*BASH, command], log, lambda: responds(ready), self.environment, self.folder)
+        self.gateway.start()
         return log.read_text()
 
     def stop_gateway(self):
         if self.gateway:
-            self.gateway.send_signal(signal.SIGTERM)
-            self.gateway.wait(TIMEOUT)
+            self.gateway.stop()

@@ -11,7 +11,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from harness.runner.gateway import Gateway, dev_gateway
+from harness.gateway import Gateway, dev_gateway
 
 ROOT = Path(__file__).resolve().parents[3]
 NAME = "pgqueue-gateway"

@@ -10,7 +10,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-from harness.runner.gateway import Gateway, data_dir, free_address, set_password, url_of
+from harness.gateway import Gateway, data_dir, set_password, url_of
+from harness.ports import free_address
 from harness.runner.tokens import AUDIENCE, Issuer
 
 HERE = Path(__file__).resolve().parent
@@ -80,7 +81,7 @@ def main(binary, work):
                      "--delegation-token-secret-key", "a key",
                      # Only a login that works makes somebody alice.
                      "--authorizer", "standard", "--super-users", "User:alice", "--topic", f"{TOPIC}:1"]
-        with Gateway(binary, arguments, work / "logins/gateway.log", (listen, free_address())):
+        with Gateway(binary, arguments, work / "logins/gateway.log", listen):
             url = url_of(data)
             set_password(binary, url, "alice", PASSWORD)
             settings = {"user": "alice", "password": PASSWORD, "token": issuer.token("alice"), "ca": f"{folder}/server.crt", "topic": TOPIC,

@@ -7,7 +7,6 @@ import re
 import shutil
 import subprocess
 import sys
-import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -22,16 +21,16 @@ DASHBOARD = DOCKER / "grafana" / "dashboard.json"
 WORK = Path(os.environ["COMPAT_WORK"]).resolve()
 sys.path.insert(0, str(COMPAT))
 
-from harness.runner.client import Failed  # noqa: E402
-from harness.runner.gateway import dev_gateway, free_address  # noqa: E402
+from harness.wait import TIMEOUT, Failed, wait_for  # noqa: E402
+from harness.gateway import dev_gateway  # noqa: E402
+from harness.ports import free_address  # noqa: E402
+from harness.process import Process, responds  # noqa: E402
 
 JOB = "pgqueue-gateway"
 #: What Grafana puts in.
 VARIABLES = {"$job": JOB, "$__rate_interval": "1m"}
 #: Made by Prometheus itself.
 BUILT_IN = {"up"}
-#: For Prometheus to start, and for an expression to have data.
-SECONDS = 30
 
 CONFIG = """\
 global: {{scrape_interval: 1s, evaluation_interval: 1s}}
@@ -47,7 +46,7 @@ def main(binary):
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     with dev_gateway(binary, folder / "gateway.log") as (gateway, url):
-        http = gateway.ready_url.split("/")[2]
+        http = gateway.http
         use(gateway.kafka)
         receive_one(url)
         with waiting_consumer(gateway.kafka), open_transaction(gateway.kafka), prometheus(folder, http) as server:
@@ -64,14 +63,14 @@ def use(bootstrap):
     consume = ["kcat", "-b", bootstrap, "-X", "auto.offset.reset=earliest", "-e", "-q", "-G", "readers", "lines"]
     for command in (produce, consume, produce):
         subprocess.run(
-            command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, timeout=60, check=True
+            command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, timeout=TIMEOUT, check=True
         )
 
 
 def receive_one(url):
     """Makes the topic a queue, so that the queue panels have data."""
     receive = "SELECT queue.metadata_queue_receive('workers', 'lines')"
-    subprocess.run(["psql", "-Xq", "-c", receive, url], stdout=subprocess.DEVNULL, timeout=60, check=True)
+    subprocess.run(["psql", "-Xq", "-c", receive, url], stdout=subprocess.DEVNULL, timeout=TIMEOUT, check=True)
 
 
 @contextlib.contextmanager
@@ -83,7 +82,7 @@ def waiting_consumer(bootstrap):
         yield
     finally:
         process.terminate()
-        process.wait(SECONDS)
+        process.wait(TIMEOUT)
 
 
 @contextlib.contextmanager
@@ -105,30 +104,9 @@ def prometheus(folder, target):
     """One that scrapes `target` every second and has the alerts; its address."""
     config, address = folder / "prometheus.yaml", free_address()
     config.write_text(CONFIG.format(alerts=json.dumps(str(ALERTS)), job=JOB, target=target), encoding="utf-8")
-    log = folder / "prometheus.log"
-    with open(log, "wb") as output:
-        process = subprocess.Popen(
-            ["prometheus", f"--config.file={config}", f"--storage.tsdb.path={folder / 'data'}", f"--web.listen-address={address}"],
-            stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True,
-        )
-    try:
-        deadline = time.monotonic() + SECONDS
-        while not answers(f"http://{address}/-/ready"):
-            if process.poll() is not None or time.monotonic() > deadline:
-                raise Failed(f"Prometheus did not start; see {log}")
-            time.sleep(0.1)
+    command = ["prometheus", f"--config.file={config}", f"--storage.tsdb.path={folder / 'data'}", f"--web.listen-address={address}"]
+    with Process("Prometheus", command, folder / "prometheus.log", lambda: responds(f"http://{address}/-/ready")):
         yield f"http://{address}"
-    finally:
-        process.terminate()
-        process.wait(SECONDS)
-
-
-def answers(url):
-    try:
-        with urllib.request.urlopen(url, timeout=5):
-            return True
-    except OSError:
-        return False
 
 
 class Checks:
@@ -164,7 +142,7 @@ class Checks:
             print(f"failed: {name}: {error}", flush=True)
 
     def text(self):
-        with urllib.request.urlopen(self.metrics, timeout=SECONDS) as answer:
+        with urllib.request.urlopen(self.metrics, timeout=TIMEOUT) as answer:
             text = answer.read()
         for name, kind in re.findall(r"^# TYPE (\S+) (\S+)$", text.decode(), re.MULTILINE):
             parts = ("_bucket", "_sum", "_count") if kind == "histogram" else ("",)
@@ -176,11 +154,7 @@ class Checks:
         for variable, value in VARIABLES.items():
             expression = expression.replace(variable, value)
         self.known(expression)
-        deadline = time.monotonic() + SECONDS
-        while not self.ask("query", query=expression)["result"] and needs_data:
-            if time.monotonic() > deadline:
-                raise Failed("no data")
-            time.sleep(0.5)
+        wait_for("data", lambda: self.ask("query", query=expression)["result"] or not needs_data, interval=0.5)
 
     def known(self, expression):
         named = metrics_of(expression)
@@ -190,14 +164,14 @@ class Checks:
     def ask(self, what, **parameters):
         try:
             url = f"{self.server}/api/v1/{what}?{urllib.parse.urlencode(parameters)}"
-            with urllib.request.urlopen(url, timeout=SECONDS) as answer:
+            with urllib.request.urlopen(url, timeout=TIMEOUT) as answer:
                 return json.load(answer)["data"]
         except urllib.error.HTTPError as error:
             raise Failed(json.load(error)["error"]) from error
 
 
 def promtool(*arguments, text=None):
-    done = subprocess.run(["promtool", *map(str, arguments)], input=text, capture_output=True, timeout=SECONDS, check=False)
+    done = subprocess.run(["promtool", *map(str, arguments)], input=text, capture_output=True, timeout=TIMEOUT, check=False)
     said = (done.stdout + done.stderr).decode().strip()
     # It complains of the style of names with status 3.
     if done.returncode != 0:

@@ -12,7 +12,8 @@ import urllib.request
 from datetime import datetime, timezone
 from pathlib import Path
 
-from waiting import TIMEOUT, wait_for
+from harness.postgres import find_programs
+from harness.wait import TIMEOUT, wait_for
 
 CONFIGURATION = Path(__file__).resolve().parents[3] / "examples/patroni/patroni.yaml"
 #: A tmpfs that run.sh mounts for this run.
@@ -52,7 +53,7 @@ class Node:
         shutil.chown(self.home, "postgres")
 
     def start(self):
-        binaries = max(Path("/usr/lib/postgresql").glob("*/bin"))
+        binaries = find_programs()
         environment = {
             "PATH": f"{VENV}/bin:{binaries}:/usr/local/bin:/usr/bin:/bin", "HOME": str(self.home), "LANG": "C.UTF-8", "TZ": "UTC",
             "PATRONI_NAME": self.name,
@@ -137,7 +138,7 @@ class Cluster:
 
     def wait_until_healthy(self):
         """Waits until the primary has two synchronous standbys, and returns it."""
-        return wait_for("a primary with two synchronous standbys", lambda: next(filter(is_healthy_primary, self.nodes), None), 0.3)
+        return wait_for("a primary with two synchronous standbys", lambda: next(filter(is_healthy_primary, self.nodes), None), interval=0.3)
 
 
 def is_healthy_primary(node):

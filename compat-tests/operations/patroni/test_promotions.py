@@ -13,7 +13,7 @@ from faults import named, schedule
 from history import INPUT, OUTPUT, PARTITIONS
 from network import Network
 from resume_times import Round, resumed, summary
-from harness.runner.gateway import Gateway
+from harness.gateway import Gateway
 from workload import Workload
 
 LOGS = Path(os.environ["LOGS"])
@@ -35,8 +35,9 @@ class Failover(unittest.TestCase):
     def start_gateway(self, node_id):
         arguments = ["serve", "--database-url", self.cluster.url, "--node-id", str(node_id)]
         arguments += ["--topic", f"{INPUT}:{PARTITIONS}", "--topic", f"{OUTPUT}:{PARTITIONS}"]
-        gateway = Gateway(os.environ["GATEWAY"], arguments, LOGS / f"gateway-{node_id}.log").__enter__()
-        self.addCleanup(gateway.__exit__)
+        gateway = Gateway(os.environ["GATEWAY"], arguments, LOGS / f"gateway-{node_id}.log")
+        gateway.start()
+        self.addCleanup(gateway.stop)
         return gateway.kafka
 
     def test_nothing_acknowledged_is_lost_or_duplicated(self):

@@ -11,7 +11,7 @@ import time
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from history import INPUT, OUTPUT, PARTITIONS, PRODUCERS, Event, History, Record, Transaction
-from waiting import TIMEOUT, wait_for
+from harness.wait import TIMEOUT, wait_for
 
 #: Seconds between two records of one producer for one partition.
 PRODUCE_INTERVAL = 0.05

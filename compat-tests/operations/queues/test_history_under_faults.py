@@ -14,6 +14,7 @@ from checker import History
 from confluent_client import consume
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 from deployment import Deployment
+from harness.wait import wait_for
 from journal import Journal, read_events
 from workload import (ACCEPT, BACKOFF, CONFIRMED, DEAD_LETTER_TOPIC, DELIVERY_LIMIT, EXTEND, GROUP, ISOLATION_LEVELS, LOCK, PARTITIONS,
                       REJECT, RELEASE, ROLLED_BACK, STALE, TOPICS)
@@ -79,7 +80,7 @@ class Queues(Deployment):
                    "session-timeout-ms": 6000, "min-session-timeout-ms": 6000}
         self.deploy(*(f"--group-share-{name}={value}" for name, value in options.items()), gateways=2)
         self.bootstrap = self.client["bootstrap.servers"]
-        self.addCleanup(lambda: shutil.copy(self.postgres.root / "log", self.work / "postgres.log"))
+        self.addCleanup(lambda: shutil.copy(self.postgres.log, self.work / "postgres.log"))
         for node in self.nodes:
             self.addCleanup(self.save_log, node)
         self.postgres.sql("CREATE TABLE results (record text, attempt text)")
@@ -117,11 +118,7 @@ class Queues(Deployment):
                 self.fail(f"{name} failed:\n{(self.work / f'{name}.log').read_text()[-3000:]}")
 
     def wait(self, description, remaining):
-        deadline = time.monotonic() + TIMEOUT
-        while left := remaining():
-            self.check_clients()
-            self.assertLess(time.monotonic(), deadline, f"timed out waiting for {description}: {left}")
-            time.sleep(0.5)
+        wait_for(lambda: f"{description}: {remaining()}", lambda: not remaining(), TIMEOUT, 0.5, self.check_clients)
 
     def uncovered(self):
         # The files are read at different times, so a delivery's record may be missing. Coverage does not need it.

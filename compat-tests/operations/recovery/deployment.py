@@ -11,8 +11,10 @@ import urllib.error
 import urllib.request
 
 from confluent_kafka import Consumer, Producer, TopicPartition
-from harness.runner.gateway import Gateway, free_address
-from server import TIMEOUT, Postgres, wait_for
+from harness.gateway import Gateway
+from harness.ports import free_address
+from harness.wait import TIMEOUT, wait_for
+from server import RestorablePostgres
 from sides import Context, Queue
 
 BINARY = os.environ["GATEWAY"]
@@ -21,26 +23,12 @@ QUIET = logging.getLogger("kafka")
 QUIET.disabled = True
 
 
-class Node:
-    """A gateway that can be started again at the same address."""
+class Node(Gateway):
+    """A gateway with a schema registry."""
 
     def __init__(self, arguments, log):
-        self.binary, self.arguments, self.log = BINARY, arguments, log
-        self.addresses, self.registry = (free_address(), free_address()), free_address()
-
-    def launch(self):
-        if self.log.exists():
-            with open(self.log.with_suffix(".earlier"), "ab") as earlier:
-                earlier.write(self.log.read_bytes())
-        arguments = [*self.arguments, "--schema-registry-listen", self.registry]
-        self.gateway = Gateway(self.binary, arguments, self.log, self.addresses)
-
-    def wait_until_ready(self):
-        self.gateway.__enter__()
-
-    def start(self):
-        self.launch()
-        self.wait_until_ready()
+        self.registry = free_address()
+        super().__init__(BINARY, [*arguments, "--schema-registry-listen", self.registry], log)
 
     def request(self, method, path, body=None):
         """Calls the schema registry. The response has `error_code` after an error."""
@@ -52,20 +40,6 @@ class Node:
                 return json.load(response)
         except urllib.error.HTTPError as error:
             return json.load(error)
-
-    def metrics(self):
-        with urllib.request.urlopen(f"http://{self.addresses[1]}/metrics") as response:
-            return response.read().decode().splitlines()
-
-    def is_running(self):
-        return self.gateway.process.poll() is None
-
-    def stop(self):
-        self.gateway.__exit__()
-
-    def kill(self):
-        self.gateway.process.kill()
-        self.gateway.process.wait()
 
 
 class Reader:
@@ -107,16 +81,16 @@ def numbered(prefix, count):
 
 class Deployment(unittest.TestCase):
     def deploy(self, *options, gateways=1, partitions=1, failover=False, owner=None):
-        self.postgres, self.partitions = Postgres(), partitions
-        self.addCleanup(self.postgres.close)
-        self.url = self.postgres.failover_url if failover else self.postgres.url
+        self.postgres, self.partitions = RestorablePostgres().__enter__(), partitions
+        self.addCleanup(self.postgres.__exit__)
+        self.url = self.postgres.failover_url if failover else self.postgres.url("app")
         if owner:
             self.postgres.sql(f"CREATE ROLE {owner} LOGIN; ALTER DATABASE app OWNER TO {owner}")
             self.url = self.url.replace("postgres@", f"{owner}@")
         arguments = ["serve", "--database-url", self.url, "--topic", f"t:{partitions}", *options]
         arguments += ["--coordinator-lease-ms", "3000", "--group-initial-rebalance-delay-ms", "0"]
         self.nodes = [
-            Node([*arguments, "--node-id", str(number)], self.postgres.root / f"gateway-{number}.log")
+            Node([*arguments, "--node-id", str(number)], self.postgres.directory / f"gateway-{number}.log")
             for number in range(1, gateways + 1)
         ]
         self.start_nodes()
@@ -125,7 +99,7 @@ class Deployment(unittest.TestCase):
         for node in self.nodes:
             node.start()
             self.addCleanup(node.kill)
-        bootstrap = ",".join(node.addresses[0] for node in self.nodes)
+        bootstrap = ",".join(node.kafka for node in self.nodes)
         self.client = {"bootstrap.servers": bootstrap, "reconnect.backoff.max.ms": 500, "logger": QUIET}
 
     def without_gateways(self, *actions):
@@ -171,7 +145,7 @@ class Deployment(unittest.TestCase):
 
     def queue(self):
         # With both hosts, libpq would connect to a logical subscriber while the primary restarts.
-        url = f"postgres://postgres@127.0.0.1:{self.postgres.port}/app?options=-csynchronous_commit%3Don"
+        url = f"{self.postgres.url('app')}?options=-csynchronous_commit%3Don"
         return Queue(Context(url, "queue", "metadata_queue", None), self.partitions)
 
     def enqueue(self, values):

@@ -1,82 +1,36 @@
-"""A private PostgreSQL server, and the ways to back it up. Each backup method returns the function that restores."""
+"""The ways to back up and restore a PostgreSQL server. Each backup method returns the function that restores."""
 
 import contextlib
 import os
 import shutil
 import signal
-import subprocess
 import tempfile
-import time
 from pathlib import Path
 
 import psycopg2
-from harness.runner.ports import free_port
+from harness.ports import free_port
+from harness.postgres import Postgres
+from harness.wait import wait_for
 
-#: PostgreSQL does not run as root.
-USER = "postgres" if os.geteuid() == 0 else None
-TIMEOUT = 60
-
-
-def wait_for(description, condition):
-    deadline = time.monotonic() + TIMEOUT
-    while not condition():
-        assert time.monotonic() < deadline, f"timed out waiting for {description}"
-        time.sleep(0.05)
-    if (waited := time.monotonic() - deadline + TIMEOUT) > 10:
-        print(f"waited {waited:.0f} s for {description}", flush=True)
+SETTINGS = {
+    "unix_socket_directories": "", "fsync": "off", "wal_keep_size": "32MB", "shared_buffers": "32MB", "wal_writer_delay": "10s",
+    "wal_level": "logical", "wal_retrieve_retry_interval": "20ms", "log_min_duration_statement": "1s",
+}
 
 
-def is_running(process):
-    state = subprocess.run(["ps", "-o", "state=", "-p", str(process)], capture_output=True, text=True, check=False).stdout
-    return state.strip() not in ("", "Z")
+class RestorablePostgres(Postgres):
+    """Has the database "app". `copy` is the data directory of the backup or the standby."""
 
+    initdb_options = ("--no-sync", "--data-checksums", "--wal-segsize=1")
 
-def bin_directory():
-    initdb = shutil.which("initdb") or max(Path("/usr/lib/postgresql").glob("*/bin/initdb"))
-    return Path(initdb).resolve().parent
-
-
-class Postgres:
     def __init__(self):
-        self.root = Path(tempfile.mkdtemp(prefix="pgqueue-recovery-"))
-        if USER:
-            shutil.chown(self.root, USER)
-        self.bin = bin_directory()
-        self.data, self.copy = self.root / "data", self.root / "copy"
-        self.port, self.standby_port = free_port(), free_port()
-        self.url = f"postgres://postgres@127.0.0.1:{self.port}/app"
+        super().__init__(Path(tempfile.mkdtemp(prefix="pgqueue-recovery-")), SETTINGS)
+        self.copy, self.standby_port = self.directory / "copy", free_port()
         hosts = f"127.0.0.1:{self.port},127.0.0.1:{self.standby_port}"
         self.failover_url = f"postgres://postgres@{hosts}/app?target_session_attrs=read-write"
-        self._initdb(self.data)
-        self.start()
+
+    def initialize(self):
         self.sql("CREATE DATABASE app", database="postgres")
-
-    def _initdb(self, directory):
-        self.run("initdb", "-D", directory, "-Upostgres", "-Atrust", "-EUTF8", "--locale=C", "-Nk", "--wal-segsize=1")
-        with open(directory / "postgresql.conf", "a") as configuration:
-            configuration.write("listen_addresses = '127.0.0.1'\nunix_socket_directories = ''\nfsync = off\n")
-            configuration.write("wal_keep_size = 32MB\nshared_buffers = 32MB\nwal_writer_delay = 10s\n")
-            configuration.write("wal_level = logical\nwal_retrieve_retry_interval = 20ms\nlog_min_duration_statement = 1s\n")
-
-    def close(self):
-        for directory in (self.data, self.copy):
-            with contextlib.suppress(AssertionError):
-                self.run("pg_ctl", "stop", "-D", directory, "-m", "immediate")
-        if os.environ.get("KEEP_FILES"):
-            print(f"kept {self.root}")
-        else:
-            shutil.rmtree(self.root)
-
-    def spawn(self, *command):
-        environment = {"PATH": f"{self.bin}:{os.defpath}", "PGHOST": "127.0.0.1", "PGUSER": "postgres"}
-        environment["PGPORT"] = str(self.port)
-        pipe = subprocess.PIPE
-        return subprocess.Popen(command, user=USER, cwd=self.root, env=environment, stdout=pipe, stderr=pipe, text=True)
-
-    def run(self, *command):
-        process = self.spawn(*command)
-        output = process.communicate()
-        assert process.returncode == 0, f"{command}: {output}"
 
     def connect(self, database="app", port=None):
         return psycopg2.connect(host="127.0.0.1", port=port or self.port, user="postgres", dbname=database)
@@ -89,47 +43,15 @@ class Postgres:
             cursor.execute(statement.replace("{}", "queue.metadata_queue"), parameters or None)
             return cursor.fetchall() if cursor.description else None
 
-    def start(self, options=""):
-        self.run("pg_ctl", "start", "-D", self.data, "-l", "log", "-o", f"-p {self.port} {options}")
-
-    def stop(self, mode="fast"):
-        self.run("pg_ctl", "stop", "-D", self.data, "-m", mode)
-
-    def restart(self):
-        self.stop()
-        self.start()
-
-    def crash(self):
-        self.stop("immediate")
-        self.start()
-
     def upgrade(self):
         """Runs pg_upgrade and starts the new cluster at the same address."""
         self.stop()
-        old_bin, self.bin = self.bin, Path(os.environ.get("UPGRADE_BIN", self.bin))
-        self._initdb(self.copy)
-        self.run("pg_upgrade", "--link", "-b", old_bin, "-B", self.bin, "-d", self.data, "-D", self.copy)
+        old_bin, self.programs = self.programs, Path(os.environ.get("UPGRADE_BIN", self.programs))
+        self.create_cluster(self.copy)
+        self.run("pg_upgrade", "--link", "-b", old_bin, "-B", self.programs, "-d", self.data, "-D", self.copy)
         shutil.rmtree(self.data)
         self.data, self.copy = self.copy, self.data
         self.start()
-
-    def kill(self):
-        """Sends SIGKILL to every process of the server and waits until they have ended."""
-        processes = self._suspend()
-        for process in processes:
-            os.kill(process, signal.SIGKILL)
-        wait_for("PostgreSQL to end", lambda: not any(map(is_running, processes)))
-        # PostgreSQL would mistake a postmaster that has not been reaped yet for a running server.
-        (self.data / "postmaster.pid").unlink()
-
-    def _suspend(self):
-        """Sends SIGSTOP to every process of the server and returns their IDs, the postmaster's last."""
-        postmaster = (self.data / "postmaster.pid").read_text().split()[0]
-        os.kill(int(postmaster), signal.SIGSTOP)
-        children = [int(child) for child in subprocess.check_output(["pgrep", "-P", postmaster]).split()]
-        for child in children:
-            os.kill(child, signal.SIGSTOP)
-        return [*children, int(postmaster)]
 
     def restart_sequences(self, database="app"):
         for (name,) in self.sql("SELECT sequencename FROM pg_sequences WHERE schemaname = 'queue'", database=database):
@@ -147,7 +69,7 @@ class Postgres:
 
     def disk_snapshot(self):
         """A crash-consistent copy, taken while every process of the server is stopped."""
-        processes = self._suspend()
+        processes = self.suspend()
         try:
             self.run("cp", "-a", self.data, self.copy)
         finally:
@@ -158,7 +80,7 @@ class Postgres:
 
     def repeatable(self, restore):
         """Returns a function that can restore the latest backup any number of times."""
-        saved = self.root / "saved"
+        saved = self.directory / "saved"
         shutil.rmtree(saved, ignore_errors=True)
         if self.copy.exists():
             self.copy.rename(saved)
@@ -187,11 +109,11 @@ class Postgres:
         """A standby on the other port that receives no WAL from now on."""
         self.base_backup()
         self.run("touch", self.copy / "standby.signal")
-        self.run("pg_ctl", "start", "-D", self.copy, "-l", "log", "-o", f"-p {self.standby_port}")
+        self.pg_ctl("start", self.copy, "-o", f"-p {self.standby_port}")
 
         def promote():
             self.stop("immediate")
-            self.run("pg_ctl", "promote", "-D", self.copy)
+            self.pg_ctl("promote", self.copy)
             shutil.rmtree(self.data)
             self.data, self.copy = self.copy, self.data
             self.port, self.standby_port = self.standby_port, self.port
@@ -205,15 +127,15 @@ class Postgres:
 
         def promote():
             self._replace_with_copy()
-            self.run("pg_ctl", "promote", "-D", self.data)
+            self.pg_ctl("promote", self.data)
 
         return promote
 
     def logical_switchover(self, migrate):
         """A subscriber, set up as in docs/backup.md, that receives no changes from now on and later takes over the address."""
         port = self.standby_port
-        self._initdb(self.copy)
-        self.run("pg_ctl", "start", "-D", self.copy, "-l", "log", "-o", f"-p {port}")
+        self.create_cluster(self.copy)
+        self.pg_ctl("start", self.copy, "-o", f"-p {port}")
         self.run("pg_dump", "--schema-only", "--create", "--no-sync", "-f", "schema.sql", "app")
         self.run("psql", "-p", str(port), "-v", "ON_ERROR_STOP=1", "-qf", "schema.sql", "postgres")
         self.sql("CREATE PUBLICATION everything FOR ALL TABLES WITH (publish_via_partition_root)")
@@ -224,8 +146,8 @@ class Postgres:
         self.sql("DROP SUBSCRIPTION everything", port=port)
 
         def switch():
-            migrate(f"postgres://postgres@127.0.0.1:{port}/app")
-            self.run("pg_ctl", "stop", "-D", self.copy)
+            migrate(self.url("app", port))
+            self.pg_ctl("stop", self.copy)
             self._replace_with_copy()
 
         return switch

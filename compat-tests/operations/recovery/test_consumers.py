@@ -4,7 +4,7 @@ import contextlib
 
 from confluent_kafka import Consumer, KafkaException
 from deployment import Deployment, numbered
-from server import TIMEOUT, wait_for
+from harness.wait import TIMEOUT, wait_for
 
 KEPT, LOST, NEW = numbered("kept", 5), numbered("lost", 5), numbered("new", 8)
 

@@ -16,8 +16,7 @@ from collections import Counter
 
 import psycopg2
 from deployment import Deployment
-from harness.runner.client import Failed
-from server import wait_for
+from harness.wait import Failed, wait_for
 from traffic import Traffic, Write
 
 #: Backups that can be restored twice.
@@ -230,7 +229,7 @@ class History(Deployment):
         node.start()
 
     def freeze_gateway(self):
-        process = self.random.choice(self.nodes).gateway.process
+        process = self.random.choice(self.nodes).process
         process.send_signal(signal.SIGSTOP)
         time.sleep(self.random.uniform(1, 6))
         process.send_signal(signal.SIGCONT)

@@ -2,7 +2,7 @@
 
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 from deployment import Deployment
-from server import TIMEOUT
+from harness.wait import TIMEOUT
 
 
 class Idempotence(Deployment):

@@ -7,8 +7,8 @@ import time
 from collections.abc import Callable
 
 from deployment import Node
-from harness.runner.gateway import data_dir
-from server import TIMEOUT
+from harness.gateway import data_dir
+from harness.wait import TIMEOUT
 from test_producers import TransactionalDeployment
 
 
@@ -107,10 +107,10 @@ class Lookalikes(TransactionalDeployment):
 
     def test_block_level_snapshots(self) -> None:
         def with_surviving_gateway(restore: Callable[[], None]) -> None:
-            self.nodes[0].gateway.process.send_signal(signal.SIGSTOP)
+            self.nodes[0].process.send_signal(signal.SIGSTOP)
             restore()
             self.keep_file_times()
-            self.nodes[0].gateway.process.send_signal(signal.SIGCONT)
+            self.nodes[0].process.send_signal(signal.SIGCONT)
 
         def followed_by(statement: str) -> Callable[..., None]:
             return lambda restore: self.without_gateways(

@@ -6,7 +6,7 @@ import struct
 from typing import Any
 
 from deployment import Deployment, Node
-from server import wait_for
+from harness.wait import wait_for
 
 
 def record(name: str, *references: str) -> dict[str, Any]:
@@ -78,11 +78,11 @@ class Schemas(Deployment):
         self.assertEqual(third.request("GET", "/subjects/Address/versions/1/referencedby"), [customer])
 
         # A gateway that has not noticed a deletion before a restart does not undo it.
-        first.gateway.process.send_signal(signal.SIGSTOP)
+        first.process.send_signal(signal.SIGSTOP)
         for query in ("", "?permanent=true"):
             second.request("DELETE", f"/subjects/deleted{query}")
         self.postgres.restart()
-        first.gateway.process.send_signal(signal.SIGCONT)
+        first.process.send_signal(signal.SIGCONT)
         self.register(first, "last", record("Last"))
         self.assertNotIn("deleted", [subject for subject, *_ in self.versions()])
 
@@ -92,10 +92,10 @@ class Schemas(Deployment):
         restore = self.postgres.base_backup()
         lost = self.register(knowing, "Item", record("Item"))
         self.register(knowing, "Cart", record("Cart", "Item"))
-        knowing.gateway.process.send_signal(signal.SIGSTOP)
+        knowing.process.send_signal(signal.SIGSTOP)
         restore()
         new = self.register(other, "Item", record("Different"))
-        knowing.gateway.process.send_signal(signal.SIGCONT)
+        knowing.process.send_signal(signal.SIGCONT)
         # Cart would reference the new schema, so it stays lost.
         wait_for("the lost schema", lambda: self.versions() == [("Item", 1, new, False), ("Item", 2, lost, True)])
         self.assertEqual(other.request("GET", f"/schemas/ids/{lost}")["schema"], record("Item")["schema"])
@@ -114,7 +114,7 @@ class Schemas(Deployment):
         self.postgres.sql("SELECT pg_reload_conf()")
         producer = self.producer()
         self.produce([framed(schema_id)], producer)
-        log = self.postgres.root / "log"
+        log = self.postgres.log
         wait_for("the query for the referenced schema", lambda: f"$1 = '.', $2 = '{item}'" in log.read_text())
         restore()
         wait_for("the lost schemas", lambda: self.versions() == expected)

@@ -3,7 +3,7 @@
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from deployment import Deployment, numbered
-from server import TIMEOUT
+from harness.wait import TIMEOUT
 
 
 class Sequences(Deployment):

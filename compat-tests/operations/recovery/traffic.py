@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 import psycopg2
 from confluent_kafka import KafkaException
-from server import TIMEOUT, wait_for
+from harness.wait import TIMEOUT, wait_for
 
 PAUSE = 0.1
 
@@ -174,7 +174,7 @@ class Traffic:
         for number, write in self.each_write("schemas", 1, 5 * PAUSE):
             node = self.deployment.nodes[number % len(self.deployment.nodes)]
             text = json.dumps({"type": "record", "name": "R", "doc": write.values[0], "fields": []}, separators=",:")
-            process = node.gateway.process
+            process = node.process
             with contextlib.suppress(OSError, http.client.HTTPException):
                 response = node.request("POST", f"/subjects/s{number // 10}/versions", {"schema": text})
                 assert "id" in response or response["error_code"] in (500, 503, 50001, 50002), response

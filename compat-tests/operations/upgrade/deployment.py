@@ -8,17 +8,17 @@ import contextlib
 import hashlib
 import hmac
 import subprocess
-import time
 
 import batch
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 from every_schema import administer, with_database
 from fixture import EARLY_RELEASES, FIRST_RELEASE
 from peer import Connection, Peer, produce
-from harness.runner.gateway import Gateway, free_address
+from harness.gateway import Gateway
+from harness.ports import free_address
+from harness.wait import TIMEOUT, wait_for
 from sides import Context
 
-TIMEOUT = 60
 TIMESTAMP = 1_700_000_000_000
 USER, PASSWORD = "reader", "upgrade-test-password"
 MILLENNIUM_MS = str(1000 * 365 * 86_400_000)
@@ -34,11 +34,14 @@ def equal(actual, expected):
 
 
 def eventually(read, accept=bool):
-    deadline = time.monotonic() + TIMEOUT
-    while not accept(value := read()):
-        assert time.monotonic() < deadline, f"timed out; last value: {value}"
-        time.sleep(0.1)
-    return value
+    latest = []
+
+    def is_accepted():
+        latest[:] = [read()]
+        return accept(latest[0])
+
+    wait_for(lambda: f"an acceptable value; last value: {latest[0]}", is_accepted, interval=0.1)
+    return latest[0]
 
 
 def errors(response):
@@ -81,7 +84,7 @@ class Deployment(Context):
         if self.has_queues:
             arguments += ["--schema-registry-listen", self.registry, "--schema-registry-security-protocol", "PLAINTEXT"]
         self.peer = Peer(address(self.bootstrap), "old", TIMESTAMP)
-        with Gateway(binary, arguments, work / f"{self.name}.log", (listen, free_address())), contextlib.closing(self.peer):
+        with Gateway(binary, arguments, work / f"{self.name}.log", listen), contextlib.closing(self.peer):
             yield
 
     def call(self, api, version, **body):

@@ -16,7 +16,7 @@ from confluent_kafka.admin import AclBinding, AdminClient
 from deployment import PASSWORD, TIMEOUT, TIMESTAMP, USER, Deployment, equal, eventually
 from observe import BROKER, observe
 from release import build
-from harness.runner.gateway import dev_gateway, set_password
+from harness.gateway import dev_gateway, set_password
 from sides import KafkaProducer, Queue
 
 RECORDS = [

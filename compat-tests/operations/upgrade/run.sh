@@ -6,9 +6,7 @@ source "$here/../../harness/common/python-client.sh"
 work=$compat_work/upgrade
 
 build() {
-  mkdir -p "$work"
-  cat "$here"/../../{applications/datahub,upstream/differential}/requirements.txt >"$work/requirements.txt"
-  make_venv "$work/venv" "$work/requirements.txt"
+  make_venv "$work/venv" "$here"/../../{applications/datahub,upstream/differential}/requirements.txt
 }
 
 run() {

@@ -12,7 +12,7 @@ import stored_schemas
 from deployment import PASSWORD, USER, Deployment, equal, errors, eventually, text
 from tally import Tally
 from observe import observe
-from harness.runner.gateway import dev_gateway
+from harness.gateway import dev_gateway
 from sides import KafkaProducer, Queue
 
 #: A migration may add columns to these tables, but must not change their existing values.

@@ -21,7 +21,8 @@ import batch
 from compare import Comparison, address
 from deliberate import DELIBERATE_WITH_ACLS
 from peer import Closed, Connection, fetch, list_offsets, normal, produce
-from harness.runner.gateway import dev_gateway, set_password
+from harness.gateway import dev_gateway, set_password
+from harness.wait import wait_for
 
 #: More where nobody waits.
 SETS = 15 if "CI" in os.environ else 60
@@ -60,11 +61,7 @@ class Server:
         self.until("the groups' coordinator", self.has_coordinator)
 
     def until(self, what, is_so):
-        deadline = time.monotonic() + 60
-        while not is_so():
-            if time.monotonic() > deadline:
-                raise RuntimeError(f"{self.name}: {what} does not come")
-            time.sleep(0.02)
+        wait_for(f"{what} on {self.name}", is_so, interval=0.02)
 
     def has_coordinator(self):
         """Apache Kafka makes its topic when somebody looks for it."""

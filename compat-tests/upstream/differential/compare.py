@@ -15,7 +15,7 @@ from pathlib import Path
 import batch
 from deliberate import DELIBERATE
 from peer import Peer
-from harness.runner.gateway import dev_gateway
+from harness.gateway import dev_gateway
 
 MODULES = (
     "cases_admin", "cases_configs", "cases_partitions", "cases_produce", "cases_fetch", "cases_groups", "cases_transactions",

@@ -5,11 +5,11 @@ compared. A step without a label only prepares the next one.
 """
 
 import itertools
-import time
 
 from cases_configs import GROUP, SET
 from cases_groups import NOT_YET
 from peer import PATIENCE, UNKNOWN_ID
+from harness.wait import wait_for
 
 LEAVE, STATIC_LEAVE = -1, -2
 REBALANCE_TIMEOUT_MS = 60_000
@@ -18,12 +18,7 @@ EPOCH_FIELDS = ("MemberEpoch", "GroupEpoch", "AssignmentEpoch")
 
 def until(what, condition, interval=0.02):
     """Polls until `condition` returns a true value, and returns that value."""
-    deadline = time.monotonic() + PATIENCE
-    while not (result := condition()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f"timed out waiting for {what}")
-        time.sleep(interval)
-    return result
+    return wait_for(what, condition, PATIENCE, interval)
 
 
 class Topics:

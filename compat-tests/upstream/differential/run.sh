@@ -10,6 +10,7 @@
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 source "$here/../../harness/common/python-client.sh"
+source "$here/../../harness/common/ports.sh"
 work=$compat_work/differential
 kafka=$here/../../harness/apache-kafka/server.sh
 
@@ -18,7 +19,7 @@ start_kafka() {
   local reference=$work/reference
   "$kafka" stop "$reference"
   rm -rf "$reference"
-  port=$(python3 "$here/../../harness/runner/ports.py")
+  reserve_port port
   trap '"$kafka" stop "$work/reference"' EXIT
   "$kafka" start "$reference" "$port" "$@"
 }

@@ -13,9 +13,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
-from harness.runner.gateway import Gateway, dev_gateway, free_address, set_password
+from harness.gateway import Gateway, dev_gateway, set_password
+from harness.ports import free_address
 from harness.runner.own_tests import allowed, unnamed
 from harness.runner.tokens import AUDIENCE, Client, Issuer, decoded, encoded, openssl, token_server
+from harness.wait import wait_for
 
 HERE = Path(__file__).resolve().parent
 #: Most of them wait most of the time.
@@ -130,11 +132,11 @@ def with_setting(name, setting, tests, work, binary):
     if not tests:
         return []
     address = free_address()
-    addresses = (f"{setting.protocol}://{address}", free_address())
+    listen = f"{setting.protocol}://{address}"
     with contextlib.ExitStack() as stack:
         if name == "tokens":
             setting = stack.enter_context(with_tokens(setting))
-        _, url = stack.enter_context(dev_gateway(binary, work / f"logs/gateway-{PROTOCOL}-{name}.log", setting.options, addresses))
+        _, url = stack.enter_context(dev_gateway(binary, work / f"logs/gateway-{PROTOCOL}-{name}.log", setting.options, listen))
         if "sasl.username" in setting.client:
             set_password(binary, url, setting.client["sasl.username"], PASSWORD)
         for options in setting.others:
@@ -146,14 +148,10 @@ def with_setting(name, setting, tests, work, binary):
 
 def wait_for_brokers(address, count):
     """One that is ready leads partitions when the others know of it."""
-    deadline = time.monotonic() + 30
-    while count > 1:
-        told = json.loads(subprocess.run(["kcat", "-b", address, "-L", "-J"], capture_output=True, check=True).stdout)
-        if len(told["brokers"]) == count:
-            return
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"{len(told['brokers'])} of {count} brokers after half a minute")
-        time.sleep(0.2)
+    def brokers():
+        return json.loads(subprocess.run(["kcat", "-b", address, "-L", "-J"], capture_output=True, check=True).stdout)["brokers"]
+
+    wait_for(f"{count} brokers", lambda: count == 1 or len(brokers()) == count, interval=0.2)
 
 
 class ClientIdIssuer(Issuer):

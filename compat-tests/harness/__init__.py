@@ -1,0 +1,1 @@
+"""Starts the servers that the compatibility tests and the benchmarks use."""
