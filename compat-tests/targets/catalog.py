@@ -19,13 +19,14 @@ def script(name: str, description: str, folder: str, verb: str = "test", resourc
     return Target(name, description, f'{folder}/run.sh {verb} "$GATEWAY"', (folder,), resource, in_ci)
 
 
-def on_default_gateway(group: str, name: str, description: str) -> Target:
+def on_default_gateway(group: str, name: str, description: str, in_ci: str = "") -> Target:
     folder = f"{'upstream' if group == 'suites' else 'applications'}/{name}"
-    return Target(f"{group}-{name}", description, f'./run.py --gateway "$GATEWAY" --suite {name}', (folder,))
+    return Target(f"{group}-{name}", description, f'./run.py --gateway "$GATEWAY" --suite {name}', (folder,), in_ci=in_ci)
 
 
-def suite(name: str, description: str, resource: str = "", suffix: str = "") -> Target:
-    return Target(f"suites-{name}{suffix}", description, f'upstream/run.sh test "$GATEWAY" {name}', ("upstream",), resource)
+def suite(name: str, description: str, resource: str = "", suffix: str = "", in_ci: str = "") -> Target:
+    """The script builds only what the suite needs."""
+    return Target(f"suites-{name}{suffix}", description, f'upstream/run.sh test "$GATEWAY" {name}', (), resource, in_ci)
 
 
 def postgres(version: int, in_ci: str = "") -> Target:
@@ -37,7 +38,7 @@ def postgres(version: int, in_ci: str = "") -> Target:
 TARGETS = (
     postgres(18, in_ci="core modules"),
     *map(postgres, (14, 17, 16, 15)),
-    on_default_gateway("suites", "librdkafka", "librdkafka's tests"),
+    on_default_gateway("suites", "librdkafka", "librdkafka's tests", in_ci="short tests"),
     script("suites-librdkafka-settings", "librdkafka's tests that need ACLs, SASL or racks", "upstream/librdkafka", "settings"),
     Target("suites-librdkafka-consumer", "librdkafka's tests with the KIP-848 consumer protocol",
            'TEST_CONSUMER_GROUP_PROTOCOL=consumer upstream/librdkafka/run.sh test "$GATEWAY"', ("upstream/librdkafka",)),
@@ -45,11 +46,10 @@ TARGETS = (
            'TEST_CONSUMER_GROUP_PROTOCOL=consumer upstream/librdkafka/run.sh settings "$GATEWAY"', ("upstream/librdkafka",)),
     script("suites-librdkafka-share", "librdkafka's share consumer tests", "upstream/librdkafka", "share"),
     suite("kafka-go", "segmentio/kafka-go's tests", "port-9092"),
-    suite("rdkafka", "The rdkafka crate's tests", "port-9092"),
+    suite("rdkafka", "The rdkafka crate's tests", in_ci="short tests"),
     script("containers", "Every command in `docker` and `examples`", "operations/containers", resource="port-9092"),
     script("standalone-image", "Broker blocks, Testcontainers start scripts and restarts of the standalone image",
-           "operations/standalone-image",
-           resource="port-9092", in_ci="all"),
+           "operations/standalone-image", resource="port-9092", in_ci="all"),
     Target("clients", "Records, transactions, groups and admin APIs of every client", './run.py --gateway "$GATEWAY" --quick',
            ("operations/logins",), "clients"),
     script("logins", "SASL and TLS authentication of the clients", "operations/logins", resource="clients"),
@@ -78,8 +78,7 @@ TARGETS = (
     on_default_gateway("apps", "faust-streaming", "Faust"),
     script("debezium", "Debezium on the gateway's own database", "applications/debezium"),
     script("consumer-protocol", "Consumer protocol groups of four clients under `kill -9`, failover and migration",
-           "operations/consumer-protocol",
-           in_ci="all"),
+           "operations/consumer-protocol", in_ci="all"),
     script("share-consumers", "Java, confluent-kafka and console share consumers, with SQL workers, priorities and dead letters",
            "applications/share-consumers", in_ci="all"),
     script("consumer-protocol-upgrade", "Consumer protocol groups on a gateway that predates them",
@@ -88,8 +87,7 @@ TARGETS = (
     script("patroni", "Three gateways on a Patroni cluster under switchover, `kill -9`, network partitions and freezes",
            "operations/patroni"),
     script("schema-registry", "The schema registry with Python, Node.js and Go serializers, and with DataHub Actions",
-           "applications/schema-registry",
-           in_ci="all"),
+           "applications/schema-registry", in_ci="all"),
     Target("console", "The console in headless Chromium", '../console/run.sh test "$GATEWAY"', in_ci="all"),
     script("copied", "Kafka's transactional copier under `kill -9`", "applications/kafka-tools", "copied"),
     script("docs", "The commands and client examples in the README and the manual", "operations/docs", in_ci="all"),

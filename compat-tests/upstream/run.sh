@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests that clients bring for themselves, and that want a gateway with options of its own.
 #
-#   run.sh build
+#   run.sh build [SUITE]         builds all suites, or what this one needs
 #   run.sh test BINARY [SUITE]   starts `BINARY dev` for each; port 9092 must be free, which some of them have in their sources
 #   run.sh at SUITE BOOTSTRAP    the same at a server that runs already, for suites that need no options
 #
@@ -9,7 +9,8 @@
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-work=${COMPAT_WORK:-$(cd "$here/../.." && pwd)/.dev/compat}/suites
+work=$(realpath -m "${COMPAT_WORK:-$here/../../.dev/compat}")/suites
+librdkafka=${work%/*}/librdkafka
 source "$here/../harness/common/python-client.sh"
 source "$here/../harness/common/crate-sources.sh"
 # Where franz-go keeps its tests from Apache Kafka.
@@ -24,6 +25,9 @@ copy_new() {
 # The integration tests of the crate $1, one of the workspace's own dependencies.
 crate() {
   local source
+  # rskafka takes minutes to compile, and CI runs none of its tests.
+  [[ $1 != rskafka || -z ${CI:-} ]] || return 0
+  [[ $1 != rdkafka ]] || "$here/librdkafka/run.sh" library
   source=$(crate_sources "$1")
   copy_new "$1" "$source" || return 0
   # Else cargo would take it for a part of our workspace, and rustup would fetch the compiler of its authors.
@@ -35,7 +39,10 @@ crate() {
     [[ $1 != rskafka ]] || cargo update --quiet rsasl --precise 2.3.1
     if [[ $1 == rdkafka ]]; then
       cp "$here/rdkafka/containers.rs" tests/utils/
-      sed -i '/^\[dev-dependencies.testcontainers-modules\]/,/^$/d' Cargo.toml
+      # Only the examples and the replaced file use these dependencies.
+      sed -Ei '/^\[dev-dependencies.(testcontainers-modules|async-std|chrono|clap|hdrhistogram|smol)\]/,/^$/d' Cargo.toml
+      sed -i 's/^default = \[$/& "dynamic-linking",/' Cargo.toml
+      export PKG_CONFIG_PATH=$librdkafka
       # The same librdkafka as in the workspace.
       cargo update --quiet rdkafka-sys --precise "$(sed -n '/^name = "rdkafka-sys"/{n;s/version = "\(.*\)"/\1/p}' "$here/../../Cargo.lock")"
     fi
@@ -45,9 +52,8 @@ crate() {
 }
 
 # Copies of what the packages hold: their tests write beside themselves.
-build() {
+build_go_and_python() {
   local module version
-  mkdir -p "$work"
   module=$(cd "$here/../clients/kafka-go" && go mod download && go list -m -f '{{.Dir}}' github.com/segmentio/kafka-go)
   if copy_new kafka-go "$module"; then
     (cd "$work/kafka-go" && go test -mod=mod -buildvcs=false -c -o kafka-go.test .)
@@ -84,19 +90,26 @@ build() {
   # Two files that the tests import and the package lacks.
   touch "$work/kafka-python/test/__init__.py"
   cp "$here/kafka-python/service.py" "$work/kafka-python/test/"
-  # They take minutes to compile.
-  [[ -n ${CI:-} ]] || { crate rdkafka; crate rskafka; }
 }
 
+build() (
+  lock "$work/build.lock"
+  case "${1:-}" in
+    rdkafka | rskafka) crate "$1" ;;
+    "") build_go_and_python; crate rdkafka; crate rskafka ;;
+    *) build_go_and_python ;;
+  esac
+)
+
 case "${1:-}" in
-  build) build ;;
+  build) build "${2:-}" ;;
   test)
-    build
+    build "${3:-}"
     PYTHONPATH=$here/.. PYTHONDONTWRITEBYTECODE=1 exec python3 "$here/suites.py" "$work" "${@:2}"
     ;;
   at)
-    build
+    build "$2"
     PYTHONPATH=$here/.. PYTHONDONTWRITEBYTECODE=1 exec python3 "$here/suites.py" "$work" "$3" "$2"
     ;;
-  *) echo "usage: run.sh build | test BINARY [SUITE] | at SUITE BOOTSTRAP" >&2; exit 2 ;;
+  *) echo "usage: run.sh build [SUITE] | test BINARY [SUITE] | at SUITE BOOTSTRAP" >&2; exit 2 ;;
 esac
