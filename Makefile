@@ -9,16 +9,31 @@ CI_CLIENTS := java-newest,franz-go,sarama,kafkajs
 # The table of request fields, from the jars of the Apache Kafka whose answers count as right.
 GENERATE := scripts/generate_shapes.py "$$(compat-tests/harness/apache-kafka/server.sh jars)"/kafka-clients-*.jar
 
-TESTS := test-build test-rust test-runner test-lint test-docs test-clients test-datahub test-upgrade test-recovery test-metrics
+# librdkafka's build ignores Cargo's profile. This turns off optimization in the make that compiles it for the tests.
+QUICK_C := '--eval=%.o:CFLAGS+=-O0\ -g0'
+
+CORES := $(shell getconf _NPROCESSORS_ONLN)
+# In starting order: the longest targets come first.
+TESTS := test-rust test-recovery test-clients test-datahub test-metrics test-upgrade test-docs test-runner test-lint
+# Maximum number of those targets that run concurrently.
+TEST_JOBS := $(CORES)
+LINTS := lint-rust lint-console lint-scripts lint-docs
 # Maximum number of compatibility targets that run concurrently.
 JOBS := 1
 RUN_COMPAT := compat-tests/targets/run.py --gateway $(GATEWAY) --jobs $(JOBS)
 comma := ,
 
-.PHONY: console dev dist docs lint test $(TESTS)
+.PHONY: console dev dev-release dist docs lint $(LINTS) test test-build $(TESTS)
 .PHONY: compat compat-resume compat-report generate soak soak-loops soak-cluster soak-load bench bench-smoke profile setup-lint setup-test setup-compat
 
+# Selecting one small test makes Cargo resolve the same features as `cargo test`, so `make test` reuses this build.
 dev: ## a private Postgres and the gateway on 127.0.0.1:9092
+	@scripts/setup.sh dev
+	cargo build --workspace --bin pgqueue-gateway --test lifecycle
+	@echo "This build is only partly optimized. To measure performance, use: make dev-release"
+	@exec $(GATEWAY) dev
+
+dev-release: ## the same with the optimized build that is packaged and benchmarked
 	@scripts/setup.sh dev
 	cargo build --release -p pgqueue-gateway
 	@exec $(RELEASE) dev
@@ -28,19 +43,15 @@ dist: ## a tarball and, on Debian or Ubuntu, a .deb in dist/
 	cargo build --release --locked -p pgqueue-gateway
 	packaging/dist.sh $(RELEASE) dist
 
-test: setup-test ## what Rust, C, Python and PostgreSQL can run; continues after a failure and prints each target's time
-	@status=0; for target in $(TESTS); do \
-	  started=$$(date +%s); result=ok; \
-	  $(MAKE) --no-print-directory $$target || { status=1; result=FAILED; }; \
-	  echo "$$target: $$result, $$(($$(date +%s) - started)) s"; \
-	  [ $$target-$$result != test-build-FAILED ] || break; \
-	done; exit $$status
+test: ## what Rust, C, Python and PostgreSQL can run; continues after a failure and prints each target's time
+	@scripts/run-targets.sh 1 test-build
+	@scripts/run-targets.sh $(TEST_JOBS) --assume-old=$(GATEWAY) --assume-old=setup-test $(TESTS)
 
 test-build: setup-test $(GATEWAY)
 
 # Most tests wait for something most of the time.
-test-rust: setup-test
-	RUST_TEST_THREADS=$$((2 * $$(getconf _NPROCESSORS_ONLN))) cargo test --workspace --no-fail-fast
+test-rust: setup-test $(GATEWAY)
+	RUST_TEST_THREADS=$$((2 * $(CORES))) cargo test --workspace --no-fail-fast
 
 test-runner: setup-test ## the runner of the matrix itself
 	cd compat-tests && python3 -m unittest harness.test_harness harness.runner.test_runner
@@ -136,16 +147,25 @@ profile: ## flame graphs of the gateway while producing and consuming, and Postg
 	bench/flame.py --gateway target/frame-pointers/profiling/pgqueue-gateway
 
 lint: setup-lint
+	@scripts/run-targets.sh $(CORES) --assume-old=setup-lint $(LINTS)
+
+lint-rust: setup-lint
 	cargo fmt --all --check
-	cargo clippy --workspace --all-targets -- -D warnings
+	GNUMAKEFLAGS=$(QUICK_C) cargo clippy --workspace --all-targets -- -D warnings
 	cargo deny check licenses bans sources
+
+lint-console: setup-lint
+	console/run.sh lint
+	console/run.sh check-build
+
+lint-scripts: setup-lint
+	scripts/lint/linters.sh
+
+lint-docs: setup-lint
 	scripts/lint/citations.py
 	scripts/lint/links.py
 	scripts/lint/messages.py
 	scripts/lint/cycles.py
-	scripts/lint/linters.sh
-	console/run.sh lint
-	console/run.sh check-build
 	compat-tests/targets/report.py --check
 	bench/report.py --check
 
@@ -163,4 +183,4 @@ setup-compat:
 # As `cargo test` builds it, with the features that it gives the packages: nothing is built twice.
 .PHONY: $(GATEWAY)
 $(GATEWAY):
-	cargo test --workspace --no-run
+	GNUMAKEFLAGS=$(QUICK_C) cargo test --workspace --no-run
