@@ -152,7 +152,8 @@ impl Pool {
     /// Waits for a connection; fails at once while the server is known to be down.
     pub(super) async fn acquire(&self) -> Result<PoolConnection<Postgres>, StoreError> {
         self.pass_gate()?;
-        match self.connections.acquire().await {
+        // Boxed because it holds a whole login. Inline, it adds more than 10 KB to every future that uses the database.
+        match Box::pin(self.connections.acquire()).await {
             Ok(connection) => {
                 self.watch.served();
                 *self.given.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now();
