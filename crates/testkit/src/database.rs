@@ -220,9 +220,10 @@ fn replace_database(url: &str, database: &str) -> String {
     format!("{}/{database}{separator}{parameters}", &address[..end])
 }
 
+/// The databases of finished tests remain, and autovacuum would visit each of them every minute.
 fn server_of_process() -> &'static LocalPostgres {
     static SERVER: OnceLock<LocalPostgres> = OnceLock::new();
-    SERVER.get_or_init(|| start_server("shared", &[]))
+    SERVER.get_or_init(|| start_server("shared", &[("autovacuum_naptime", "1d")]))
 }
 
 fn start_server(kind: &str, settings: &[(&str, &str)]) -> LocalPostgres {
