@@ -590,11 +590,12 @@ components:
           type: array
           items:
             type: object
-            required: [node_id, address, rack, is_self]
+            required: [node_id, address, rack, version, is_self]
             properties:
               node_id: { type: integer }
               address: { type: string }
               rack: { type: [string, "null"] }
+              version: { type: [string, "null"], description: Null for a gateway before 0.32. }
               is_self: { type: boolean }
         postgres:
           type: [object, "null"]

@@ -1,4 +1,5 @@
 import { expect, test } from "./support/fixtures";
+import { gatewayVersion } from "./support/gateway";
 import { numbered } from "./support/payloads";
 
 test("shows the cluster, its charts and the findings of check", async ({ ui, page, clients, gateway }) => {
@@ -16,6 +17,16 @@ test("shows the cluster, its charts and the findings of check", async ({ ui, pag
   await expect(page.locator("figure canvas")).toHaveCount(4);
   // The gateway caches the lag between samples.
   await expect(page.getByText("Records in all groups")).toHaveText("Records in all groups 7", { timeout: 120_000 });
+});
+
+test("shows the version of each gateway", async ({ ui, clients, gateway }) => {
+  const version = (await gatewayVersion()).replace("pgqueue-gateway", "").trim();
+  // A gateway before 0.32 registers without a version.
+  await clients.sql(`INSERT INTO queue.metadata_queue_kafka_node (node_id, host, port, instance, heartbeat_at)
+    VALUES (7, '127.0.0.1', 1, gen_random_uuid(), now() + interval '1 hour')`);
+  await ui.open("");
+  await expect(ui.cells("Gateways", gateway.kafka).last()).toHaveText(version);
+  await expect(ui.cells("Gateways", "Unknown (before 0.32)").first()).toHaveText("7", { timeout: 60_000 });
 });
 
 test("has an empty state for every list", async ({ ui, page }) => {

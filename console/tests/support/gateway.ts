@@ -14,6 +14,11 @@ export function gatewayCommand(databaseUrl: string, args: string[], input?: stri
   return run(binary(), [...args, "--database-url", databaseUrl], { input });
 }
 
+/** The output of `--version`. */
+export function gatewayVersion(): Promise<string> {
+  return run(binary(), ["--version"]);
+}
+
 export interface GatewayOptions {
   readOnly?: boolean;
   /** Requires SASL and enforces ACLs, with `admin` as the super user. */

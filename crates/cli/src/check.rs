@@ -1,12 +1,14 @@
 //! `check`: is the database usable, and if not, what is missing.
 
+use std::time::Duration;
+
 use gateway::{
     check_certificates,
     config::{Config, ListenerConfig, ServerConfig},
     declared_topics,
     diagnostics::{self, Finding, Label},
 };
-use store::{Store, StoreConfig};
+use store::{Node, Store, StoreConfig};
 
 use crate::{
     connection_limit::{Fit, Probe, RunningGateways},
@@ -37,6 +39,15 @@ pub(crate) async fn run(config: Config) -> Result<(), Failure> {
         format!("tables      {}.{}_*", postgres.schema, postgres.table_prefix),
     ];
     lines.extend(of_listeners(&server)?);
+    match store.cluster.running_nodes(Duration::from_millis(server.groups.coordinator_lease_ms)).await {
+        Ok(nodes) => lines.extend(nodes.iter().map(describe_node)),
+        Err(error) if setup.is_usable => {
+            let text = format!("cannot list the running gateways: {error}");
+            setup.findings.push(Finding { label: Label::Note, text });
+        }
+        // The findings already name the missing migration or privilege.
+        Err(_) => {}
+    }
     lines.extend(setup.findings.iter().map(ToString::to_string));
     if setup.is_usable {
         // Printed now, because the queries below can fail without the privileges that these lines name.
@@ -62,6 +73,11 @@ async fn check_connection_limit(probe: Probe) -> Option<Finding> {
         Err(error) => (Label::Warning, format!("cannot check the connection limits: {error}")),
     };
     Some(Finding { label, text })
+}
+
+fn describe_node(Node { node_id, host, port, version, .. }: &Node) -> String {
+    let version = version.as_deref().unwrap_or("unknown (before 0.32)");
+    format!("running     node {node_id} at {host}:{port}, version {version}")
 }
 
 /// Where clients would come in, and where anybody could.

@@ -100,6 +100,7 @@ function Gateways({ gateways }: Pick<Overview, "gateways">) {
             },
             { header: "Address", cell: (gateway) => <Name>{gateway.address}</Name> },
             { header: "Rack", cell: (gateway) => <Name>{gateway.rack ?? NONE}</Name> },
+            { header: "Version", cell: (gateway) => gateway.version ?? "Unknown (before 0.32)" },
           ]}
         />
       )}

@@ -50,6 +50,7 @@ mod standalone;
 mod supervised;
 mod tables;
 mod traces;
+mod versions;
 mod work_for_all;
 
 /// Places for tests that kill things under load: they wait half of the time, and more of them at once are only slow.

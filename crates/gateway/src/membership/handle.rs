@@ -42,6 +42,7 @@ impl Membership {
             listeners: listeners.iter().map(address).collect(),
             rack: config.broker_rack.clone(),
             instance: Uuid::new_v4(),
+            version: Some(env!("CARGO_PKG_VERSION").to_owned()),
         };
         Arc::new(Self {
             cluster,

@@ -135,6 +135,7 @@ mod tests {
             listeners: Default::default(),
             rack: None,
             instance: Uuid::from_u128(instance),
+            version: None,
         }
     }
 

@@ -210,6 +210,7 @@ async fn while_another_process_has_the_slots_nobody_hears_no_offset() {
         listeners: Default::default(),
         rack: None,
         instance: Default::default(),
+        version: None,
     };
     let store = store::Store::connect(database.config()).unwrap();
     let lease = Duration::from_secs(3);

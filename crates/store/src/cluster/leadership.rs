@@ -22,6 +22,22 @@ pub struct Node {
     pub rack: Option<String>,
     /// Of the process: another one with each start.
     pub instance: Uuid,
+    /// `None` for a gateway before 0.32, which does not register its version.
+    pub version: Option<String>,
+}
+
+impl Node {
+    pub(super) fn read(row: &PgRow) -> Result<Self, StoreError> {
+        Ok(Self {
+            node_id: row.try_get("node_id")?,
+            host: row.try_get("host")?,
+            port: row.try_get("port")?,
+            listeners: row.try_get::<Json<_>, _>("listeners")?.0,
+            rack: row.try_get("rack")?,
+            instance: row.try_get("instance")?,
+            version: row.try_get("version")?,
+        })
+    }
 }
 
 /// Who leads partitions. The same epoch means the same node ids, whichever gateway is asked.
@@ -109,14 +125,7 @@ impl ClusterSnapshot {
         };
         for row in rows {
             let Some(node_id) = row.try_get("node_id")? else { continue };
-            let node = Node {
-                node_id,
-                host: row.try_get("host")?,
-                port: row.try_get("port")?,
-                listeners: row.try_get::<Json<_>, _>("listeners")?.0,
-                rack: row.try_get("rack")?,
-                instance: row.try_get("instance")?,
-            };
+            let node = Node::read(row)?;
             if seen.leader_ids.contains(&node_id) {
                 seen.leaders.push(node.clone());
             }

@@ -96,6 +96,7 @@ impl Cluster {
                 .bind(node.instance)
                 .bind(Json(&node.listeners))
                 .bind(recovery_epoch)
+                .bind(&node.version)
         };
         let (recovery_epoch, rows) = self.recovery.query(&mut connection, heartbeat).await?;
         drop(connection);
@@ -124,6 +125,16 @@ impl Cluster {
     pub async fn live_nodes(&self, lease: Duration) -> Result<Vec<Node>, StoreError> {
         let seen = self.snapshot(lease).await?;
         self.settle(seen, lease).await
+    }
+
+    /// The same gateways as [`Cluster::live_nodes`], but read-only: it neither runs a recovery nor updates the leaders.
+    ///
+    /// # Errors
+    /// The `kafka_node` table cannot be queried.
+    pub async fn running_nodes(&self, lease: Duration) -> Result<Vec<Node>, StoreError> {
+        let mut connection = self.db.acquire_for_reads().await?;
+        let rows = self.state.statements.running_nodes().bind(lease.as_secs_f64()).fetch_all(&mut *connection).await?;
+        rows.iter().map(Node::read).collect()
     }
 
     /// Returns when every other live gateway has looked who is there since the last heartbeat of this

@@ -10,8 +10,12 @@ use crate::database::statements;
 /// ask again for five minutes.
 const IS_LIVE: &str = "heartbeat_at > now() - $1 * 1.25 * interval '1 second'";
 
+/// Fragment: the fields of a `Node`. A gateway before 0.32 that takes over a node ID leaves its predecessor's version in the row.
+const NODE_COLUMNS: &str = "node_id, host, port, rack, instance, listeners, \
+     CASE WHEN version_instance = instance THEN gateway_version END AS version";
+
 /// Fragment: live gateways and leaders.
-const LIVE_OR_LEADING: &str = "SELECT node_id, host, port, rack, instance, listeners, {is_live} AS is_live \
+const LIVE_OR_LEADING: &str = "SELECT {node_columns}, {is_live} AS is_live \
      FROM {kafka_node}, {kafka_cluster} c WHERE ({is_live} OR node_id = ANY (c.leaders))";
 
 /// Fragment: epoch and leaders, with each of `nodes` beside them, or alone.
@@ -25,24 +29,29 @@ pub(crate) const FENCE: &str = "fence AS MATERIALIZED (SELECT slot FROM {kafka_c
 
 statements! {
     pub(super) struct ClusterStatements
-        where is_live = IS_LIVE, live_or_leading = LIVE_OR_LEADING, cluster_and_nodes = CLUSTER_AND_NODES;
+        where is_live = IS_LIVE, node_columns = NODE_COLUMNS, live_or_leading = LIVE_OR_LEADING,
+            cluster_and_nodes = CLUSTER_AND_NODES;
 
-    /// ($1 lease, $2 node id, $3 host, $4 port, $5 rack, $6 instance, $7 listeners, $8 recovery epoch) → leader_epoch, leaders,
-    /// recovery_epoch, and the nodes. A recovery needs the restored nodes, so none is written while one is due.
+    /// ($1 lease, $2 node id, $3 host, $4 port, $5 rack, $6 instance, $7 listeners, $8 recovery epoch, $9 version) →
+    /// leader_epoch, leaders, recovery_epoch, and the nodes. A recovery needs the restored nodes, so none is written while one is due.
     heartbeat_node: "WITH asynchronously AS MATERIALIZED (SELECT set_config('synchronous_commit', 'off', true)), \
-          me AS (INSERT INTO {kafka_node} AS n (node_id, host, port, rack, instance, listeners) \
-            SELECT $2, $3, $4, $5, $6, $7 FROM asynchronously WHERE {kafka_recovery_epoch}() = $8 \
+          me AS (INSERT INTO {kafka_node} AS n (node_id, host, port, rack, instance, listeners, gateway_version, version_instance) \
+            SELECT $2, $3, $4, $5, $6, $7, $9, $6 FROM asynchronously WHERE {kafka_recovery_epoch}() = $8 \
             ON CONFLICT (node_id) DO UPDATE SET host = excluded.host, port = excluded.port, \
               rack = excluded.rack, instance = excluded.instance, listeners = excluded.listeners, heartbeat_at = now(), \
+              gateway_version = excluded.gateway_version, version_instance = excluded.version_instance, \
               started_at = CASE WHEN n.instance = excluded.instance THEN n.started_at ELSE now() END \
             WHERE n.instance = excluded.instance OR n.heartbeat_at < now() - $1 * interval '1 second' \
-            RETURNING node_id, host, port, rack, instance, listeners), \
+            RETURNING {node_columns}), \
           nodes AS (SELECT *, true AS is_live FROM me \
             UNION ALL {live_or_leading} AND node_id NOT IN (SELECT node_id FROM me)) \
         {cluster_and_nodes}";
 
     /// ($1 lease) → the same.
     nodes: "WITH nodes AS ({live_or_leading}) {cluster_and_nodes}";
+
+    /// ($1 lease) → the live nodes, by node ID.
+    running_nodes: "SELECT {node_columns} FROM {kafka_node} WHERE {is_live} ORDER BY node_id";
 
     /// ($1 lease). Gateways run this concurrently, so it locks the rows in a fixed order.
     extend_leaders: "UPDATE {kafka_node} SET heartbeat_at = now() - $1 / 2 * interval '1 second' \

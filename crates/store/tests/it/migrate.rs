@@ -7,7 +7,7 @@ use testkit::TestDatabase;
 use crate::{ADVISORY_LOCKS, number, run, texts};
 
 pub const DATAHUB_MADE: &str = include_str!("sql/datahub_made.sql");
-pub const SCRIPTS: [&str; 76] = [
+pub const SCRIPTS: [&str; 77] = [
     "V001__pgqueue.sql",
     "V002__gateway.sql",
     "V003__groups.sql",
@@ -39,6 +39,7 @@ pub const SCRIPTS: [&str; 76] = [
     "V029__origin.sql",
     "V030__restarts.sql",
     "V031__offsets_by_topic.sql",
+    "V032__gateway_versions.sql",
     "R__functions.sql",
     "R__kafka_segments.sql",
     "R__kafka_transactions.sql",

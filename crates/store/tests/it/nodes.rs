@@ -16,6 +16,7 @@ fn node(node_id: i32, port: i32) -> Node {
         listeners: Default::default(),
         rack: Some("r".to_owned()),
         instance: Uuid::new_v4(),
+        version: Some(format!("0.32.{port}")),
     }
 }
 

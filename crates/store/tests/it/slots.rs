@@ -26,6 +26,7 @@ impl Gateway {
             listeners: Default::default(),
             rack: None,
             instance: Uuid::new_v4(),
+            version: None,
         };
         Self { store, node }
     }
@@ -160,6 +161,7 @@ async fn the_lease_is_renewed_while_all_connections_are_in_use() {
         listeners: Default::default(),
         rack: None,
         instance: Uuid::new_v4(),
+        version: None,
     };
     let gateway = Gateway { store: store.clone(), node };
     let in_use = [store.acquire().await.unwrap(), store.acquire().await.unwrap()];

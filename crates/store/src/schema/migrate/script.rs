@@ -55,7 +55,7 @@ static PGQUEUE_DATAHUB: Script = script!("V001__pgqueue.datahub.sql");
 pub(super) static FIRST: [&Script; 2] = [&PGQUEUE_LEAN, &PGQUEUE_DATAHUB];
 
 /// Applied once each, in this order, after the pgQueue tables are there.
-pub(super) static VERSIONED: [Script; 30] = [
+pub(super) static VERSIONED: [Script; 31] = [
     script!("V002__gateway.sql"),
     script!("V003__groups.sql"),
     script!("V004__kafka_partition_lease.sql"),
@@ -86,6 +86,7 @@ pub(super) static VERSIONED: [Script; 30] = [
     script!("V029__origin.sql"),
     script!("V030__restarts.sql"),
     script!("V031__offsets_by_topic.sql"),
+    script!("V032__gateway_versions.sql"),
 ];
 
 /// Applied after those, again whenever their text changes.
@@ -223,6 +224,14 @@ mod tests {
         let all: String = REPEATABLE.iter().map(Script::checksum).collect();
         let now = Sha256::digest(all).iter().take(8).map(|byte| format!("{byte:02x}")).collect::<String>();
         assert_eq!((REVISION, now.as_str()), (9, "f4fcb2b63532c3ed"), "raise REVISION, and put both here");
+    }
+
+    #[test]
+    fn the_minor_version_is_the_number_of_the_newest_migration() {
+        let newest: usize = VERSIONED.last().unwrap().name[1..4].parse().unwrap();
+        assert_eq!(newest, SCHEMA_VERSION);
+        let version = env!("CARGO_PKG_VERSION");
+        assert!(version.starts_with(&format!("0.{newest}.")), "change version {version} to 0.{newest}.0 in Cargo.toml");
     }
 
     #[test]

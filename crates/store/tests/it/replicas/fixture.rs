@@ -62,7 +62,8 @@ pub async fn wait_for_replay(source: &LocalPostgres, standby: &LocalPostgres) {
 
 pub async fn heartbeat(store: &Store) {
     let (host, instance) = ("host".to_owned(), Uuid::from_u128(1));
-    let node = Node { node_id: 1, host, port: 9092, listeners: Default::default(), rack: None, instance };
+    let node =
+        Node { node_id: 1, host, port: 9092, listeners: Default::default(), rack: None, instance, version: None };
     store.cluster.heartbeat_node(&node, Duration::from_secs(600)).await.unwrap();
 }
 

@@ -32,7 +32,7 @@ pub(super) async fn overview(Extension(user): Extension<User>) -> Reply {
     let leadership = shared.store.cluster.leadership();
     let gateways = leadership.iter().flat_map(|known| &known.leaders).map(|node| {
         let (address, is_self) = (format!("{}:{}", node.host, node.port), node.node_id == shared.config.node_id);
-        json!({"node_id": node.node_id, "address": address, "rack": node.rack, "is_self": is_self})
+        json!({"node_id": node.node_id, "address": address, "rack": node.rack, "version": node.version, "is_self": is_self})
     });
     Ok(Json(json!({
         "not_ready_reason": shared.why_not_ready(),
