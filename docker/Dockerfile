@@ -3,13 +3,14 @@
 #   docker build -f docker/Dockerfile -t pgqueue-gateway:standalone --target standalone .
 
 FROM rust:1.95-slim-trixie AS build
-RUN apt-get update && apt-get install --yes --no-install-recommends libssl-dev pkg-config
+RUN apt-get update && apt-get install --yes --no-install-recommends libssl-dev pkg-config python3
 WORKDIR /src
 COPY . .
 # The cache mounts keep dependencies and build output between builds. They are not part of the image, so `strip` copies
 # the binary out of the cache and removes its debug information.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
+    packaging/notices.py /licenses pgqueue-gateway && \
     cargo build --release --locked -p pgqueue-gateway && \
     strip --strip-debug -o /usr/local/bin/pgqueue-gateway target/release/pgqueue-gateway
 
@@ -18,6 +19,7 @@ FROM build AS build-tools
 RUN apt-get update && apt-get install --yes --no-install-recommends g++ libzstd-dev make zlib1g-dev
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
+    packaging/notices.py /licenses pgqueue-gateway kafka-tools && \
     cargo build --release --locked -p kafka-tools && \
     strip --strip-debug -o /usr/local/bin/pgqueue-kafka-tools target/release/pgqueue-kafka-tools
 
@@ -35,6 +37,7 @@ RUN mkdir /etc/postgresql-common && \
     rm -r /var/lib/apt/lists/* /etc/ssl/*/ssl-cert-snakeoil.* \
         /usr/lib/postgresql/*/lib/bitcode /usr/lib/postgresql/*/lib/llvmjit* /usr/lib/*/libLLVM* /usr/lib/*/libz3*
 COPY --from=build-tools /usr/local/bin/pgqueue-gateway /usr/local/bin/pgqueue-kafka-tools /usr/local/bin/
+COPY --from=build-tools /licenses/ /usr/share/doc/pgqueue-gateway/
 COPY docker/standalone/ /usr/local/lib/pgqueue-gateway/
 RUN /usr/local/lib/pgqueue-gateway/install.sh
 
@@ -56,6 +59,7 @@ FROM debian:trixie-slim AS slim
 # System CA certificates, for example for sslrootcert=system in the database URL.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /usr/local/bin/pgqueue-gateway /usr/local/bin/
+COPY --from=build /licenses/ /usr/share/doc/pgqueue-gateway/
 
 # When you start a container, set PGQUEUE_GATEWAY_DATABASE_URL, and set PGQUEUE_GATEWAY_ADVERTISE to the HOST:PORT at
 # which clients can reach it.

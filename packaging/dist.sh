@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# Packages a gateway binary that was built for this system.
+# Packages a gateway binary that was built for this system from this checkout, whose dependencies the license notices list.
 #
 #   packaging/dist.sh BINARY DIRECTORY   writes a tarball, and on Debian and its derivatives a .deb, and prints their paths
+#
+# DEBFULLNAME and DEBEMAIL set the maintainer of the .deb.
 set -euo pipefail
 [[ $# -eq 2 ]] || { echo "usage: packaging/dist.sh BINARY DIRECTORY" >&2; exit 2; }
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -32,7 +34,7 @@ fill_prefix() {
     "$binary" completions bash | add "share/bash-completion/completions/$name"
     "$binary" completions zsh | add "share/zsh/site-functions/_$name"
     "$binary" completions fish | add "share/fish/vendor_completions.d/$name.fish"
-    add "share/doc/$name/LICENSE" <"$here/../LICENSE"
+    "$here/notices.py" "$prefix/share/doc/$name" "$name"
     if [[ $(uname -s) == Linux ]]; then
         add "lib/systemd/system/$name.service" <"$here/../docker/$name.service"
         add "share/doc/$name/$name.env" <"$here/$name.env"
@@ -61,14 +63,14 @@ fill_deb_root() {
 
 # dpkg-shlibdeps and dpkg-gencontrol read debian/control and debian/changelog in the working directory.
 build_deb() {
-    local root=$work/debian/$name deb
+    local root=$work/debian/$name maintainer="${DEBFULLNAME:-Unspecified} <${DEBEMAIL:-}>" deb
     deb=$out/${name}_${version}_$(dpkg --print-architecture).deb
     fill_deb_root "$root"
     install -D -m 755 -t "$root/DEBIAN" "$here"/deb/{postinst,prerm,postrm}
     echo "/etc/$name.env" >"$root/DEBIAN/conffiles"
-    cp "$here/deb/control" "$work/debian/"
+    { echo "Maintainer: $maintainer"; cat "$here/deb/control"; } >"$work/debian/control"
     printf '%s (%s) unstable; urgency=medium\n\n  * Version %s.\n\n -- %s  %s\n' "$name" "$version" "$version" \
-        "$(sed -n 's/^Maintainer: //p' "$here/deb/control")" "$(date -R)" >"$work/debian/changelog"
+        "$maintainer" "$(date -R)" >"$work/debian/changelog"
     (cd "$work" && dpkg-shlibdeps "$root/usr/bin/$name" && dpkg-gencontrol -P"$root")
     dpkg-deb --root-owner-group --build "$root" "$deb" >/dev/null
     echo "$deb"
