@@ -4,8 +4,8 @@
 # On macOS, setup-macos.sh handles dev and dist, and the tests and benchmarks are not supported.
 #
 #   scripts/setup.sh dev     C compiler, PostgreSQL server and psql, kcat
-#   scripts/setup.sh dist    C compiler, dpkg-dev
-#   scripts/setup.sh lint    C compiler, Python with venv, ShellCheck, Node.js
+#   scripts/setup.sh dist    C compiler, Python, dpkg-dev
+#   scripts/setup.sh lint    C compiler, Python with venv, ShellCheck, Node.js, Go
 #   scripts/setup.sh test    C compiler, PostgreSQL server and psql, PgBouncer, kcat, Python with venv, Prometheus
 #   scripts/setup.sh compat  and a JDK with Maven, Go, Node.js, Chromium, libevent, etcd
 #   scripts/setup.sh bench   C compiler, PostgreSQL with psql and pgbench, Python with venv, a JDK with Maven
@@ -48,6 +48,7 @@ need_build() {
 need_dist() {
     need cc build-essential
     need_openssl
+    need python3 python3
     [ ! -e /etc/debian_version ] || need dpkg-shlibdeps dpkg-dev
 }
 
@@ -56,6 +57,7 @@ need_lint() {
     need_openssl
     need_python
     need shellcheck shellcheck
+    need go golang-go
     need node nodejs
     need npm npm
 }

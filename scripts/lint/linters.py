@@ -1,4 +1,4 @@
-"""Runs ruff, mypy and ShellCheck on every script that is not listed in exempt.txt. Start it with linters.sh."""
+"""Runs ruff, mypy, ShellCheck and actionlint on every script and workflow that is not listed in exempt.txt. Start it with linters.sh."""
 
 import os
 import re
@@ -31,6 +31,7 @@ def commands(root: Path, files: list[str]) -> list[list[str]]:
     shell = [file for file in files if language(root / file) == ".sh"]
     typed = [Path(file) for file in python if not is_test(Path(file))]
     checks = [(["ruff", "check", "--quiet"], python), (["shellcheck", "--external-sources", "--source-path=SCRIPTDIR"], shell)]
+    checks.append((["actionlint"], [file for file in files if file.startswith(".github/workflows/")]))
     # One run per directory: scripts in different directories may have the same module name.
     for directory in sorted({path.parent for path in typed}):
         checks.append((["mypy"], [str(path) for path in typed if path.parent == directory]))
@@ -43,7 +44,7 @@ def main() -> int:
     exempt = set(Path("scripts/lint/exempt.txt").read_text().splitlines())
     files = sorted(file for file in set(listed.split("\0")) - exempt if Path(file).is_file())
     failed = {command[0] for command in commands(ROOT, files) if subprocess.call(command) != 0}
-    print(f"failed: {', '.join(sorted(failed))}" if failed else "ruff, mypy, ShellCheck: no findings")
+    print(f"failed: {', '.join(sorted(failed))}" if failed else "ruff, mypy, ShellCheck, actionlint: no findings")
     return bool(failed)
 
 

@@ -18,6 +18,8 @@ class Selection(unittest.TestCase):
             ("a.sh", "", ["shellcheck"]),
             ("run", "#!/usr/bin/env bash\n", ["shellcheck"]),
             ("tool", "#!/usr/bin/env python3\n", ["ruff", "mypy"]),
+            (".github/workflows/ci.yaml", "", ["actionlint"]),
+            ("docker/compose.yaml", "", []),
             ("kind", "bash\n", []),
         ]
         with tempfile.TemporaryDirectory() as root:

@@ -1,0 +1,71 @@
+# This workflow has been checked with actionlint, but it has never run on GitHub.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  # Advisories are published for dependencies that have not changed.
+  schedule:
+    - cron: "23 4 * * 1"
+  # The release workflow calls this one.
+  workflow_call:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ci-${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  test:
+    if: github.event_name != 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    # scripts/setup.sh installs Debian packages. The tests leave killed processes to be reaped, and run many PostgreSQL servers.
+    container:
+      image: rust:1.95-bookworm
+      options: --init --shm-size=2g
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # Debian 12's Node.js and Go are too old for the console and the Go clients.
+      - uses: actions/setup-node@v5
+        with:
+          node-version: "20"
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          cache: false
+      - uses: actions/cache@v5
+        with:
+          path: |
+            /var/cache/pgqueue-gateway
+            /usr/local/cargo/registry
+          key: ci-${{ hashFiles('Cargo.lock', 'Cargo.toml') }}
+      - name: Prepare the container
+        run: |
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          rustup component add clippy rustfmt
+      - run: .ci/run
+      - if: failure()
+        uses: actions/upload-artifact@v6
+        with:
+          name: logs
+          path: |
+            .dev/ci
+            .dev/results
+          include-hidden-files: true
+
+  advisories:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    container: rust:1.95-bookworm
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: make setup-lint
+      - run: cargo deny --locked check advisories
