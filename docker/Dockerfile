@@ -37,9 +37,9 @@ RUN mkdir /etc/postgresql-common && \
     rm -r /var/lib/apt/lists/* /etc/ssl/*/ssl-cert-snakeoil.* \
         /usr/lib/postgresql/*/lib/bitcode /usr/lib/postgresql/*/lib/llvmjit* /usr/lib/*/libLLVM* /usr/lib/*/libz3*
 COPY --from=build-tools /usr/local/bin/pgqueue-gateway /usr/local/bin/pgqueue-kafka-tools /usr/local/bin/
-COPY --from=build-tools /licenses/ /usr/share/doc/pgqueue-gateway/
 COPY docker/standalone/ /usr/local/lib/pgqueue-gateway/
 RUN /usr/local/lib/pgqueue-gateway/install.sh
+COPY --from=build-tools /licenses/ /usr/share/doc/pgqueue-gateway/
 
 ENV PATH=/usr/lib/postgresql/$POSTGRES_MAJOR/bin:$PATH \
     KAFKA_HOME=/opt/kafka \

@@ -1,10 +1,11 @@
 """Assembles a runtime stage of docker/Dockerfile without a container engine, by executing the stage's instructions.
 
-    assemble.py TARGET [BINARY]
+    assemble.py TARGET [BINARY GENERATED]
 
 Prints the image's layers and environment as JSON. Each layer is a directory for overlayfs, and is cached. debootstrap
-provides the base image. BINARY and the programs next to it replace the output of the build stages; without BINARY, the
-assembly stops at the first COPY. Needs root and a private mount namespace; see `assemble` in namespaces.py.
+provides the base image. BINARY, the programs next to it and the files in GENERATED/STAGE replace the output of the build
+stages; without them, the assembly stops at the first COPY. Needs root and a private mount namespace; see `assemble` in
+namespaces.py.
 """
 
 import contextlib
@@ -36,15 +37,15 @@ SUPPORTED = {"run", "copy", "env", "user", "workdir", "expose", "volume", "healt
 Step = dict[str, Any]
 
 
-def main(target: str, binary: Optional[str] = None) -> None:
+def main(target: str, binary: Optional[str] = None, generated: str = "") -> None:
     LAYERS.mkdir(parents=True, exist_ok=True)
     with open(LAYERS / "lock", "w", encoding="utf-8") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        print(json.dumps(assemble(target, Path(binary) if binary else None)))
+        print(json.dumps(assemble(target, Path(binary) if binary else None, Path(generated))))
         delete_unused_layers()
 
 
-def assemble(target: str, binary: Optional[Path]) -> dict[str, Any]:
+def assemble(target: str, binary: Optional[Path], generated: Path) -> dict[str, Any]:
     described = stage(target)
     layers = [cached("base", described["From"], partial(bootstrap, described["From"]))]
     environment = {"PATH": PATH}
@@ -65,7 +66,7 @@ def assemble(target: str, binary: Optional[Path]) -> dict[str, Any]:
             if binary is None:
                 break
             prefix = "files"
-            sources = [source_path(step, name, binary) for name in step["Arguments"][:-1]]
+            sources = [source_path(step, name, binary, generated) for name in step["Arguments"][:-1]]
             inputs = [layers[-1].name, step["Text"], fingerprint(sources)]
             layers.append(cached(prefix, inputs, partial(copy, sources, step["Arguments"][-1], layers)))
     return {"layers": [str(layer) for layer in layers], "environment": environment}
@@ -120,9 +121,11 @@ def debian_mirror() -> list[str]:
     return check(["apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian"]).split()[:1]
 
 
-def source_path(step: Step, name: str, binary: Path) -> Path:
+def source_path(step: Step, name: str, binary: Path, generated: Path) -> Path:
     if not step["From"]:
         path = ROOT / name
+    elif (generated / step["From"] / name.lstrip("/")).exists():
+        path = generated / step["From"] / name.lstrip("/")
     elif name == "/usr/local/bin/pgqueue-gateway":
         path = binary
     elif name.startswith("/usr/local/bin/"):

@@ -1,5 +1,6 @@
 """All checks of docker/ and examples/: `checks.py BINARY [NAME...]`, those whose names begin so, or all."""
 
+import json
 import os
 import re
 import shutil
@@ -33,6 +34,7 @@ def main(binary, *names):
     checks = {
         "dockerfile": dockerfile,
         "context": context,
+        "licenses": licenses,
         "compose files": compose_files,
         "drop-in": drop_in_changes,
         "kubernetes": kubernetes,
@@ -74,6 +76,7 @@ def context():
     seen = set(parse("context", TOP))
     tracked = output(["git", "-C", TOP, "ls-files"]).splitlines()
     pattern = r"Cargo\.|crates/[\w-]+/(src/|assets/|Cargo\.toml|build\.rs)|migrations/|docker/standalone/|compat-tests/clients/[\w-]+/Cargo\.toml"
+    pattern += r"|LICENSE$|packaging/(notices\.py|licenses/)"
     sources = {name for name in tracked if re.match(pattern, name)}
     assert sources <= seen, f"missing: {sorted(sources - seen)}"
     assert not (seen & set(tracked)) - sources, f"too much: {sorted((seen & set(tracked)) - sources)}"
@@ -85,6 +88,19 @@ def context():
             shutil.copy(TOP / name, Path(folder) / name)
         for package in packages:
             output(["cargo", "tree", "--locked", "--edges=no-dev", "--manifest-path", Path(folder) / "Cargo.toml", "-p", package])
+        output([Path(folder) / "packaging/notices.py", Path(folder) / "licenses", *packages])
+
+
+def licenses():
+    """Each image has the project's license and the notices for its own binaries."""
+    for target, image in json.loads(os.environ["ASSEMBLED_IMAGES"]).items():
+        directories = [Path(layer, "usr/share/doc/pgqueue-gateway") for layer in image["layers"]]
+        found = [directory for directory in directories if directory.exists()]
+        assert len(found) == 1, (target, found)
+        assert (found[0] / "LICENSE").read_bytes() == (TOP / "LICENSE").read_bytes(), target
+        notices = (found[0] / "THIRD-PARTY-NOTICES.txt").read_text(encoding="utf-8")
+        assert "\nlibmimalloc-sys " in notices and "\nreact-dom " in notices, target
+        assert ("--- librdkafka/LICENSE\n" in notices) == (target == "standalone"), target
 
 
 def compose_files():

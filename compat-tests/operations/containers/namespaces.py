@@ -2,12 +2,14 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
+from dockerfiles import DOCKERFILE, ROOT, parse
 from mounts import Failed
 
 HERE = Path(__file__).resolve().parent
@@ -21,8 +23,19 @@ INHERITED = ("PATH", "GATEWAY", "COMPAT_WORK", "ASSEMBLED_IMAGES", "DEBIAN_MIRRO
 def assemble(*targets: str) -> None:
     """Assembles stages of docker/Dockerfile around $GATEWAY, for the scripts that `isolated` runs afterward."""
     command = as_root("unshare", "--mount", sys.executable, HERE / "assemble.py")
-    images = {target: json.loads(output([*command, target, os.environ["GATEWAY"]], seconds=ASSEMBLY_SECONDS)) for target in targets}
+    with tempfile.TemporaryDirectory(prefix="build-stages-") as generated:
+        generate_licenses(Path(generated))
+        arguments = [os.environ["GATEWAY"], generated]
+        images = {target: json.loads(output([*command, target, *arguments], seconds=ASSEMBLY_SECONDS)) for target in targets}
     os.environ["ASSEMBLED_IMAGES"] = json.dumps(images)
+
+
+def generate_licenses(generated: Path) -> None:
+    """Runs each build stage's notices.py command, with `generated`/STAGE as that stage's root directory."""
+    for stage in parse("dockerfile", DOCKERFILE):
+        for step in stage["Steps"]:
+            for directory, packages in re.findall(r"packaging/notices\.py /(\S+) ([\w -]+)", step["Text"]):
+                output([ROOT / "packaging/notices.py", generated / stage["Name"] / directory, *packages.split()])
 
 
 def isolated(script: Path, *arguments: object) -> str:

@@ -16,6 +16,8 @@ from harness.gateway import Gateway, dev_gateway
 ROOT = Path(__file__).resolve().parents[3]
 NAME = "pgqueue-gateway"
 UNIT = f"{NAME}.service"
+NOTICES = "THIRD-PARTY-NOTICES.txt"
+VERSION = subprocess.check_output([ROOT / "packaging/version.sh"], text=True).strip()
 #: Holds the packages and the installations, and is the working directory of every command.
 SCRATCH = tempfile.TemporaryDirectory(prefix="pgqueue-install-")
 WORK = Path(SCRATCH.name)
@@ -51,6 +53,7 @@ class Installation(unittest.TestCase):
 
     def assert_serves(self, binary: Path, *arguments: str) -> None:
         """The installed binary migrates an empty database and returns the records that it acknowledged."""
+        self.assertEqual(run(binary, "--version"), f"{NAME} {VERSION}\n")
         records = "".join(f"record {number}\n" for number in range(100))
         with dev_gateway(binary, self.root / "dev.log") as (_, url):
             options = [*arguments, "--database-url", url, "--schema", "installed"]
@@ -58,9 +61,11 @@ class Installation(unittest.TestCase):
                 kcat = ["kcat", "-b", gateway.kafka, "-t", "installed", "-p", "0"]
                 run(*kcat, "-P", stdin=records)
                 self.assertEqual(run(*kcat, "-C", "-e", "-q"), records)
+                report = run(binary, "check", "--database-url", url, "--schema", "installed")
+                self.assertIn(f"\nrunning     node 1 at {gateway.kafka}, version {VERSION}\n", report)
 
     def assert_complete(self, prefix: Path, zsh_functions: str) -> None:
-        """The binary is stripped, `man` finds the pages, and each shell has its completions."""
+        """The binary is stripped, `man` finds the pages, each shell has its completions, and the license notices are included."""
         self.assertNotRegex(run("readelf", "--sections", "--wide", prefix / "bin" / NAME), r"\.symtab|\.debug_info")
         man = ["man", "--no-hyphenation", "--manpath", prefix / "share/man"]
         self.assertIn("PGQUEUE_GATEWAY_DATABASE_URL", run(*man, NAME))
@@ -71,6 +76,9 @@ class Installation(unittest.TestCase):
         self.assertEqual(run("bash", "-c", complete, prefix / "share/bash-completion/completions" / NAME), "migrate\n")
         self.assertIn(f"#compdef {NAME}", (prefix / "share/zsh" / zsh_functions / f"_{NAME}").read_text())
         self.assertIn(f"complete -c {NAME}", (prefix / f"share/fish/vendor_completions.d/{NAME}.fish").read_text())
+        notices = (prefix / "share/doc" / NAME / NOTICES).read_text(encoding="utf-8")
+        for part in ("\ntokio 1.", "--- zstd/LICENSE\n", "--- c_src/mimalloc/", "\nreact-dom ", "\nRust standard library "):
+            self.assertIn(part, notices)
 
 
 class Deb(Installation):
@@ -99,6 +107,7 @@ class Deb(Installation):
         self.assert_complete(self.root / "usr", "vendor-completions")
         self.assertEqual((self.root / f"usr/share/doc/{NAME}/copyright").read_text(), (ROOT / "LICENSE").read_text())
         self.assertRegex(run("dpkg-deb", "--field", self.deb, "Depends"), r"libc6 \(>= .*libssl3")
+        self.assertEqual(run("dpkg-deb", "--field", self.deb, "Version"), f"{VERSION}\n")
 
     def test_only_root_can_read_the_environment_file_of_the_unit(self) -> None:
         self.assertIn(f"\nEnvironmentFile=/etc/{NAME}.env\n", (self.root / "usr/lib/systemd/system" / UNIT).read_text())
@@ -134,7 +143,8 @@ class Tarball(Installation):
 
     def test_contents(self) -> None:
         self.assert_complete(self.prefix, "site-functions")
-        self.assertEqual({path.name for path in (self.prefix / "share/doc" / NAME).iterdir()}, {"LICENSE", f"{NAME}.env"})
+        self.assertEqual({path.name for path in (self.prefix / "share/doc" / NAME).iterdir()}, {"LICENSE", NOTICES, f"{NAME}.env"})
+        self.assertIn(f"-{VERSION}-", package("*.tar.gz").name)
         # Root extracts the archive over /usr/local, which applies these owners and modes.
         with tarfile.open(package("*.tar.gz")) as archive:
             self.assertEqual({(entry.uid, entry.gid, entry.mode) for entry in archive}, {(0, 0, 0o755), (0, 0, 0o644)})
