@@ -1,8 +1,8 @@
 """pgQueue's client alone: what it does on its own tables it must do on the gateway's."""
 
-import time
 from datetime import timedelta
 
+from harness.wait import wait_for
 from tally import test
 from sides import Queue
 
@@ -81,14 +81,15 @@ def the_head_of_the_line_stops_other_workers_until_its_lease_ends(context):
     with Queue(context, partitions=1) as first, Queue(context, partitions=1) as second:
         for i in range(3):
             first.enqueue(topic, "key", b"%d" % i)
-        (head,) = first.receive(topic, "group", most=1, owner="group:first", visible_after=1.5)
+        (head,) = first.receive(topic, "group", most=1, owner="group:first")
         assert second.receive(topic, "group") == []
         extended = first.repository.extend_visibility_for_group(
             first.connection, "group", [head.handle], lock_owner="group:first", extend_by=timedelta(seconds=2)
         )
         assert extended == 1
-        time.sleep(2.5)
-        assert [m.seq for m in second.receive(topic, "group")] == [1, 2, 3]
+        # The new lease replaces the long one.
+        received = wait_for("the lease to expire", lambda: second.receive(topic, "group"))
+        assert [m.seq for m in received] == [1, 2, 3]
 
 
 @test(kafka=False)
