@@ -37,7 +37,7 @@ def facts(gateway):
 def revision():
     """The commit, marked where files that go into the binary differ from it. A commit during a run does not change it."""
     commit = _git("rev-parse", "--short=12", "HEAD")
-    changed = _git("status", "--porcelain", "--", "crates", "migrations", "Cargo.toml", "Cargo.lock")
+    changed = _git("status", "--porcelain", "--", "crates", "migrations", "sql", "Cargo.toml", "Cargo.lock")
     return commit + (" with changes" if changed else "")
 
 

@@ -30,7 +30,7 @@ _FILE = re.compile(r"(?<![\w/.*{}-])[\w./-]*\w\.md\b")
 _LINK = re.compile(r"\]\((?!https?:|#)([^)#]+)")
 _QUOTED = re.compile(r"`([^`\n]+)`")
 _NAME = re.compile(r"[a-z][a-z0-9]*(?:_[a-z0-9]+){2,}")
-_PATH = re.compile(r"(?:crates|migrations|compat-tests|bench|scripts|docs)/[\w./-]*")
+_PATH = re.compile(r"(?:crates|migrations|sql|compat-tests|bench|scripts|docs)/[\w./-]*")
 
 
 def headings(pages):

@@ -22,7 +22,7 @@ def missing(messages: list[str], source: str) -> list[str]:
 
 
 if __name__ == "__main__":
-    paths = [path for path in rust.tracked(".rs", ".sql") if "src" in path.parts or "migrations" in path.parts]
+    paths = [path for path in rust.tracked(".rs", ".sql") if "src" in path.parts or path.parts[0] in ("migrations", "sql")]
     messages = quoted((rust.ROOT / PAGE).read_text("utf-8")) or sys.exit(f"{PAGE} quotes no messages")
     stale = missing(messages, "\n".join((rust.ROOT / path).read_text("utf-8") for path in paths))
     sys.exit("\n".join(f"{PAGE}: the source does not contain `{message}`" for message in stale) or None)

@@ -75,7 +75,7 @@ def context():
     """The build context has every source file and nothing else, and Cargo can resolve the build commands in it."""
     seen = set(parse("context", TOP))
     tracked = output(["git", "-C", TOP, "ls-files"]).splitlines()
-    pattern = r"Cargo\.|crates/[\w-]+/(src/|assets/|Cargo\.toml|build\.rs)|migrations/|docker/standalone/|compat-tests/clients/[\w-]+/Cargo\.toml"
+    pattern = r"Cargo\.|crates/[\w-]+/(src/|assets/|Cargo\.toml|build\.rs)|migrations/|sql/|docker/standalone/|compat-tests/clients/[\w-]+/Cargo\.toml"
     pattern += r"|LICENSE$|packaging/(notices\.py|licenses/)"
     sources = {name for name in tracked if re.match(pattern, name)}
     assert sources <= seen, f"missing: {sorted(sources - seen)}"

@@ -1,6 +1,6 @@
 //! Brings a database to the schema of this gateway, whoever made what is there.
 //!
-//! The scripts of `/migrations` are part of the binary. A ledger table has the checksum of each one
+//! The scripts of `/migrations` and `/sql` are part of the binary. A ledger table has the checksum of each one
 //! that was applied. One gateway at a time migrates; one that finds everything in place changes
 //! nothing and takes no lock, so that a plain start never runs DDL against others' traffic (B104).
 

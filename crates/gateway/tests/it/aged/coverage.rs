@@ -80,7 +80,7 @@ fn functions() -> Vec<String> {
     let function =
         Regex::new(r"(?s)CREATE OR REPLACE FUNCTION __SCHEMA__\.__PREFIX___(\w+)\(.*?LANGUAGE (\w+)").unwrap();
     let mut names = Vec::new();
-    for path in files(&Path::new(ROOT).join("migrations")) {
+    for path in files(&Path::new(ROOT).join("sql")) {
         let (script, text) = (path.file_stem().unwrap().to_string_lossy(), fs::read_to_string(&path).unwrap());
         let found = function.captures_iter(&text).filter(|found| &found[2] == "plpgsql" && script.starts_with("R__"));
         names.extend(found.map(|found| format!("{script}::{}", &found[1])));

@@ -1,4 +1,4 @@
-//! The texts of `/migrations` and how they are cut into steps.
+//! The texts of `/migrations` and `/sql`, and how they are cut into steps.
 
 use std::fmt;
 
@@ -34,7 +34,7 @@ impl fmt::Display for SchemaProfile {
     }
 }
 
-/// A file of `/migrations`.
+/// A file of `/migrations`, or of a subject's folder in `/sql`.
 #[derive(Debug)]
 pub(super) struct Script {
     /// File name; what the ledger calls it.
@@ -45,6 +45,9 @@ pub(super) struct Script {
 macro_rules! script {
     ($name:literal) => {
         Script { name: $name, text: include_str!(concat!("../../../../../migrations/", $name)) }
+    };
+    ($subject:literal, $name:literal) => {
+        Script { name: $name, text: include_str!(concat!("../../../../../sql/", $subject, "/", $name)) }
     };
 }
 
@@ -91,51 +94,51 @@ pub(super) static VERSIONED: [Script; 31] = [
 
 /// Applied after those, again whenever their text changes.
 pub(super) static REPEATABLE: [Script; 45] = [
-    script!("R__functions.sql"),
-    script!("R__kafka_segments.sql"),
-    script!("R__kafka_transactions.sql"),
-    script!("R__kafka_identify_rows.sql"),
-    script!("R__kafka_add_time_partition.sql"),
-    script!("R__kafka_log_end.sql"),
-    script!("R__kafka_new_producer_id.sql"),
-    script!("R__kafka_lock_partitions.sql"),
-    script!("R__kafka_keep_ends.sql"),
-    script!("R__kafka_refuse_lease.sql"),
-    script!("R__kafka_topic_defaults.sql"),
-    script!("R__kafka_advance_workers.sql"),
-    script!("R__kafka_compaction.sql"),
-    script!("R__kafka_retention_columns.sql"),
-    script!("R__kafka_retention_holds.sql"),
-    script!("R__kafka_retention_limits.sql"),
-    script!("R__kafka_retention.sql"),
-    script!("R__kafka_partman.sql"),
-    script!("R__kafka_sequences.sql"),
-    script!("R__kafka_recovery.sql"),
-    script!("R__designate_primary.sql"),
-    script!("R__records.sql"),
-    script!("R__send_arguments.sql"),
-    script!("R__send.sql"),
-    script!("R__outbox.sql"),
-    script!("R__topic_configs.sql"),
-    script!("R__create_topic.sql"),
-    script!("R__queue_records.sql"),
-    script!("R__queue_state.sql"),
-    script!("R__queue_dead_letters.sql"),
-    script!("R__queue_settle.sql"),
-    script!("R__queue_offsets.sql"),
-    script!("R__queue_handover.sql"),
-    script!("R__queue_scan.sql"),
-    script!("R__queue_partition.sql"),
-    script!("R__queue_acquire.sql"),
-    script!("R__queue_fast_path.sql"),
-    script!("R__queue_views.sql"),
-    script!("R__queue_share.sql"),
-    script!("R__queue_workers.sql"),
-    script!("R__queue_consume.sql"),
-    script!("R__redrive.sql"),
-    script!("R__views.sql"),
-    script!("R__schema_registry.sql"),
-    script!("R__privileges.sql"),
+    script!("log", "R__functions.sql"),
+    script!("log", "R__kafka_segments.sql"),
+    script!("log", "R__kafka_transactions.sql"),
+    script!("log", "R__kafka_identify_rows.sql"),
+    script!("log", "R__kafka_add_time_partition.sql"),
+    script!("log", "R__kafka_log_end.sql"),
+    script!("log", "R__kafka_new_producer_id.sql"),
+    script!("log", "R__kafka_lock_partitions.sql"),
+    script!("log", "R__kafka_keep_ends.sql"),
+    script!("queue", "R__kafka_refuse_lease.sql"),
+    script!("topics", "R__kafka_topic_defaults.sql"),
+    script!("retention", "R__kafka_advance_workers.sql"),
+    script!("retention", "R__kafka_compaction.sql"),
+    script!("retention", "R__kafka_retention_columns.sql"),
+    script!("retention", "R__kafka_retention_holds.sql"),
+    script!("retention", "R__kafka_retention_limits.sql"),
+    script!("retention", "R__kafka_retention.sql"),
+    script!("log", "R__kafka_partman.sql"),
+    script!("recovery", "R__kafka_sequences.sql"),
+    script!("recovery", "R__kafka_recovery.sql"),
+    script!("api", "R__designate_primary.sql"),
+    script!("api", "R__records.sql"),
+    script!("outbox", "R__send_arguments.sql"),
+    script!("api", "R__send.sql"),
+    script!("outbox", "R__outbox.sql"),
+    script!("topics", "R__topic_configs.sql"),
+    script!("api", "R__create_topic.sql"),
+    script!("queue", "R__queue_records.sql"),
+    script!("queue", "R__queue_state.sql"),
+    script!("queue", "R__queue_dead_letters.sql"),
+    script!("queue", "R__queue_settle.sql"),
+    script!("queue", "R__queue_offsets.sql"),
+    script!("queue", "R__queue_handover.sql"),
+    script!("queue", "R__queue_scan.sql"),
+    script!("queue", "R__queue_partition.sql"),
+    script!("queue", "R__queue_acquire.sql"),
+    script!("queue", "R__queue_fast_path.sql"),
+    script!("queue", "R__queue_views.sql"),
+    script!("queue", "R__queue_share.sql"),
+    script!("api", "R__queue_workers.sql"),
+    script!("api", "R__queue_consume.sql"),
+    script!("api", "R__redrive.sql"),
+    script!("api", "R__views.sql"),
+    script!("api", "R__schema_registry.sql"),
+    script!("security", "R__privileges.sql"),
 ];
 
 /// Of the texts of [`REPEATABLE`], raised with each change, by which gateways of two versions at one database know whose are newer.
@@ -242,12 +245,15 @@ mod tests {
 
     #[test]
     fn every_file_of_the_folder_is_listed() {
-        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../migrations");
-        let listed: Vec<&str> =
+        let root = std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."));
+        let entries = |folder: std::path::PathBuf| folder.read_dir().unwrap().map(|entry| entry.unwrap().path());
+        let history = entries(root.join("migrations")).filter(|path| !path.ends_with("deferred"));
+        let program = entries(root.join("sql")).filter(|path| path.is_dir()).flat_map(entries);
+        let mut files: Vec<_> = history.chain(program).map(|path| path.file_name().unwrap().to_owned()).collect();
+        let mut listed: Vec<&str> =
             FIRST.into_iter().chain(&VERSIONED).chain(&REPEATABLE).map(|script| script.name).collect();
-        for entry in std::fs::read_dir(folder).unwrap() {
-            let name = entry.unwrap().file_name().into_string().unwrap();
-            assert!(name == "deferred" || listed.contains(&name.as_str()), "{name}");
-        }
+        files.sort();
+        listed.sort_unstable();
+        assert_eq!(files, listed);
     }
 }
