@@ -4,7 +4,7 @@
 use std::sync::LazyLock;
 
 use bytes::{BufMut, BytesMut};
-use sqlx::{Column as _, Row as _, postgres::PgRow};
+use sqlx::{Column as _, Postgres, Row as _, Type, postgres::PgRow};
 
 use super::{
     column::{Column, Json},
@@ -110,7 +110,7 @@ fn row_arrays(first: usize) -> String {
 }
 
 macro_rules! record_columns {
-    ($($field:ident: $sql:literal;)+) => {
+    ($($field:ident: $type:ty = $sql:literal;)+) => {
         /// Where the columns of [`RECORD_COLUMNS`] stand in a result, found by their names once.
         pub(crate) struct RecordColumns {
             pub(super) seq: usize,
@@ -125,25 +125,35 @@ macro_rules! record_columns {
             /// Of the result that this row is in.
             ///
             /// # Errors
-            /// If the statement did not select [`RECORD_COLUMNS`].
+            /// If the statement did not select [`RECORD_COLUMNS`], or a column has another type.
             pub(crate) fn of(row: &PgRow) -> Result<RecordColumns, StoreError> {
                 Ok(RecordColumns {
-                    seq: row.try_column("seq")?.ordinal(),
-                    $($field: row.try_column(stringify!($field))?.ordinal(),)+
+                    seq: position::<i64>(row, "seq")?,
+                    $($field: position::<$type>(row, stringify!($field))?,)+
                 })
             }
         }
     };
 }
 
+/// Checks the column's type once per result, so that decoding need not check it for each row.
+fn position<T: Type<Postgres>>(row: &PgRow, name: &str) -> Result<usize, sqlx::Error> {
+    let column = row.try_column(name)?;
+    if T::compatible(column.type_info()) {
+        return Ok(column.ordinal());
+    }
+    let source = format!("expected type {}, found {}", T::type_info(), column.type_info()).into();
+    Err(sqlx::Error::ColumnDecode { index: name.to_owned(), source })
+}
+
 record_columns! {
-    timestamp: "coalesce(m.kafka_timestamp, {enqueued_ms})";
-    flags: "m.kafka_flags";
-    routing_key: "m.routing_key";
-    key: "m.kafka_key";
-    payload: "m.payload";
-    payload_compression: "m.payload_compression";
-    headers: "m.headers::text";
+    timestamp: i64 = "coalesce(m.kafka_timestamp, {enqueued_ms})";
+    flags: i16 = "m.kafka_flags";
+    routing_key: &str = "m.routing_key";
+    key: &[u8] = "m.kafka_key";
+    payload: &[u8] = "m.payload";
+    payload_compression: i16 = "m.payload_compression";
+    headers: &str = "m.headers::text";
 }
 
 /// A row's `enqueued_at` in milliseconds, rounded down; exact, since `extract` is numeric.

@@ -141,33 +141,33 @@ impl RecordColumns {
     /// # Errors
     /// [`StoreError::Corrupt`] for a record batch that is none.
     pub(crate) fn decode<'r>(&self, row: &'r PgRow) -> Result<Stored<'r>, StoreError> {
-        let flags: i16 = row.try_get::<Option<i16>, _>(self.flags)?.unwrap_or(0);
-        let seq = Seq::new(row.try_get(self.seq)?);
+        let flags: i16 = row.try_get_unchecked::<Option<i16>, _>(self.flags)?.unwrap_or(0);
+        let seq = Seq::new(row.try_get_unchecked(self.seq)?);
         if flags & flags::SEGMENT != 0 {
-            let segment = Segment::parse(row.try_get(self.payload)?, seq)?;
+            let segment = Segment::parse(row.try_get_unchecked(self.payload)?, seq)?;
             return Ok(Stored::Segment(Segment { is_aborted: flags & flags::ABORTED != 0, ..segment }));
         }
         let key = if flags & flags::NULL_KEY != 0 {
             None
         } else if flags & flags::KEY_IN_BYTES != 0 {
-            Some(row.try_get::<Option<&[u8]>, _>(self.key)?.unwrap_or_default())
+            Some(row.try_get_unchecked::<Option<&[u8]>, _>(self.key)?.unwrap_or_default())
         } else {
-            Some(row.try_get::<&str, _>(self.routing_key)?.as_bytes())
+            Some(row.try_get_unchecked::<&str, _>(self.routing_key)?.as_bytes())
         };
         let value = if flags & flags::NULL_VALUE != 0 { None } else { Some(self.value(row)?) };
-        let headers = match row.try_get::<Option<&str>, _>(self.headers)? {
+        let headers = match row.try_get_unchecked::<Option<&str>, _>(self.headers)? {
             Some(json) => headers::decode(json),
             None => Vec::new(),
         };
         let log_append_time = flags & flags::LOG_APPEND_TIME != 0;
-        let timestamp = row.try_get(self.timestamp)?;
+        let timestamp = row.try_get_unchecked(self.timestamp)?;
         Ok(Stored::Record(RecordRow { seq, timestamp, log_append_time, key, value, headers }))
     }
 
     /// What SQL has written with a codec that does not fit comes as it is stored: no reader is to stop there.
     fn value<'r>(&self, row: &'r PgRow) -> Result<Value<'r>, StoreError> {
-        let payload: &[u8] = row.try_get(self.payload)?;
-        let is_snappy = row.try_get::<i16, _>(self.payload_compression)? == SNAPPY;
+        let payload: &[u8] = row.try_get_unchecked(self.payload)?;
+        let is_snappy = row.try_get_unchecked::<i16, _>(self.payload_compression)? == SNAPPY;
         // What it claims is taken from memory at once, and no codec of this kind makes so much of so little.
         let is_possible =
             || snap::raw::decompress_len(payload).is_ok_and(|len| len <= payload.len().saturating_mul(64));

@@ -66,6 +66,24 @@ impl BatchBuilder {
         value: Option<&[u8]>,
         headers: impl ExactSizeIterator<Item = (&'h [u8], Option<&'h [u8]>)> + Clone,
     ) -> Result<(), BatchFull> {
+        self.push_without_headers(offset, timestamp, key, value, headers_size(headers.clone()))?;
+        varint::put(&mut self.buf, headers.len() as i64);
+        for (key, value) in headers {
+            put_bytes(&mut self.buf, Some(key));
+            put_bytes(&mut self.buf, value);
+        }
+        Ok(())
+    }
+
+    /// The part of [`BatchBuilder::push`] that is not generic, and so is optimized whenever this crate is.
+    fn push_without_headers(
+        &mut self,
+        offset: i64,
+        timestamp: i64,
+        key: Option<&[u8]>,
+        value: Option<&[u8]>,
+        header_bytes: usize,
+    ) -> Result<(), BatchFull> {
         let offset_delta = self.offset_delta(offset)?;
         let first = self.header.records_count == 0;
         let base_timestamp = if first { timestamp } else { self.header.base_timestamp };
@@ -73,7 +91,7 @@ impl BatchBuilder {
         if self.header.timestamp_type() == TimestampType::LogAppendTime && timestamp_delta != 0 {
             return Err(BatchFull);
         }
-        let (length, encoded) = record_sizes(timestamp_delta, offset_delta, key, value, headers.clone());
+        let (length, encoded) = record_sizes(timestamp_delta, offset_delta, key, value, header_bytes);
         if self.buf.len() + encoded > i32::MAX as usize {
             return Err(BatchFull);
         }
@@ -85,11 +103,6 @@ impl BatchBuilder {
         varint::put(&mut self.buf, i64::from(offset_delta));
         put_bytes(&mut self.buf, key);
         put_bytes(&mut self.buf, value);
-        varint::put(&mut self.buf, headers.len() as i64);
-        for (key, value) in headers {
-            put_bytes(&mut self.buf, Some(key));
-            put_bytes(&mut self.buf, value);
-        }
 
         self.header.records_count += 1;
         self.header.last_offset_delta = offset_delta;
@@ -114,7 +127,8 @@ impl BatchBuilder {
         headers: impl ExactSizeIterator<Item = (&'h [u8], Option<&'h [u8]>)>,
     ) -> usize {
         let offset_delta = offset.wrapping_sub(self.header.base_offset) as i32;
-        let (_, encoded) = record_sizes(self.timestamp_delta(timestamp), offset_delta, key, value, headers);
+        let (_, encoded) =
+            record_sizes(self.timestamp_delta(timestamp), offset_delta, key, value, headers_size(headers));
         self.buf.len() + encoded
     }
 
@@ -193,21 +207,26 @@ pub fn passed_over(first_offset: i64, last_offset: i64, leader_epoch: i32, batch
 }
 
 /// What a record's length field says, and the bytes of the record with that field.
-fn record_sizes<'h>(
+fn record_sizes(
     timestamp_delta: i64,
     offset_delta: i32,
     key: Option<&[u8]>,
     value: Option<&[u8]>,
-    headers: impl ExactSizeIterator<Item = (&'h [u8], Option<&'h [u8]>)>,
+    header_bytes: usize,
 ) -> (usize, usize) {
     let length = 1
         + varint::size(timestamp_delta)
         + varint::size(i64::from(offset_delta))
         + bytes_size(key)
         + bytes_size(value)
-        + varint::size(headers.len() as i64)
-        + headers.map(|(key, value)| bytes_size(Some(key)) + bytes_size(value)).sum::<usize>();
+        + header_bytes;
     (length, varint::size(length as i64) + length)
+}
+
+/// The encoded size of a record's headers, including their count.
+fn headers_size<'h>(headers: impl ExactSizeIterator<Item = (&'h [u8], Option<&'h [u8]>)>) -> usize {
+    varint::size(headers.len() as i64)
+        + headers.map(|(key, value)| bytes_size(Some(key)) + bytes_size(value)).sum::<usize>()
 }
 
 fn bytes_size(bytes: Option<&[u8]>) -> usize {
