@@ -14,16 +14,19 @@ QUICK_C := '--eval=%.o:CFLAGS+=-O0\ -g0'
 
 CORES := $(shell getconf _NPROCESSORS_ONLN)
 # In starting order: the longest targets come first.
-TESTS := test-rust test-recovery test-clients test-datahub test-metrics test-upgrade test-docs test-runner test-lint
+TESTS := test-rust test-clients test-datahub test-metrics test-upgrade test-docs test-runner test-lint
 # Maximum number of those targets that run concurrently.
 TEST_JOBS := $(CORES)
+# Name filters of the Rust tests that `make compat` and CI run, but `make test` does not.
+SLOW_TESTS := aged:: browse::scans_return_what chaos cut_off:: multiple_hosts:: failover_clients::
+CARGO_TEST := RUST_TEST_THREADS=$$((2 * $(CORES))) cargo test --workspace --no-fail-fast
 LINTS := lint-rust lint-console lint-scripts lint-docs
 # Maximum number of compatibility targets that run concurrently.
-JOBS := 1
+JOBS := $(if $(CI),3,1)
 RUN_COMPAT := compat-tests/targets/run.py --gateway $(GATEWAY) --jobs $(JOBS)
 comma := ,
 
-.PHONY: console dev dev-release dist docs lint $(LINTS) test test-build $(TESTS)
+.PHONY: console dev dev-release dist docs lint $(LINTS) test test-build test-slow test-recovery $(TESTS)
 .PHONY: compat compat-resume compat-report generate soak soak-loops soak-cluster soak-load bench bench-smoke profile setup-lint setup-test setup-compat
 
 # Selecting one small test makes Cargo resolve the same features as `cargo test`, so `make test` reuses this build.
@@ -51,7 +54,10 @@ test-build: setup-test $(GATEWAY)
 
 # Most tests wait for something most of the time.
 test-rust: setup-test $(GATEWAY)
-	RUST_TEST_THREADS=$$((2 * $(CORES))) cargo test --workspace --no-fail-fast
+	$(CARGO_TEST) -- $(SLOW_TESTS:%=--skip %)
+
+test-slow: setup-test $(GATEWAY) ## repeated crashes, failovers between hosts, aged databases and large random tests
+	$(CARGO_TEST) --tests -- $(SLOW_TESTS)
 
 test-runner: setup-test ## the runner of the matrix itself
 	cd compat-tests && python3 -m unittest harness.test_harness harness.runner.test_runner

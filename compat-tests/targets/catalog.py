@@ -36,6 +36,9 @@ def postgres(version: int, in_ci: str = "") -> Target:
 
 #: In starting order: the longest targets and resources come first.
 TARGETS = (
+    Target("slow", "The slow Rust tests: repeated crashes, failovers between hosts, aged databases",
+           "make --no-print-directory -C .. test-slow", in_ci="all"),
+    script("recovery", "Restores, failovers and a seeded history of operator actions", "operations/recovery", in_ci="all"),
     postgres(18, in_ci="core modules"),
     *map(postgres, (14, 17, 16, 15)),
     on_default_gateway("suites", "librdkafka", "librdkafka's tests", in_ci="short tests"),

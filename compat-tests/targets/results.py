@@ -24,10 +24,20 @@ class Result(NamedTuple):
     failed_attempts: int = 0
 
 
+def unittest_totals(output: str) -> list[tuple[int, int]]:
+    """Passed and failed tests of each run of Python's unittest."""
+    totals = []
+    for ran, verdict in re.findall(r"^Ran (\d+) tests? in .*\n\n((?:OK|FAILED).*)$", output, re.MULTILINE):
+        failed = sum(map(int, re.findall(r"(?:failures|errors)=(\d+)", verdict)))
+        totals.append((max(int(ran) - failed, 0), failed))
+    return totals
+
+
 def count(output: str, status: int) -> tuple[int, int]:
     """Passed and failed tests. A command that exits with an error or runs no test has at least one failure."""
     totals = re.findall(r"^(\d+) passed, (\d+) failed$", output, re.MULTILINE)[-1:]
     totals = totals or re.findall(r"^test result: \w+\. (\d+) passed; (\d+) failed;", output, re.MULTILINE)
+    totals = totals or unittest_totals(output)
     passed, failed = (sum(int(total[column]) for total in totals) for column in (0, 1))
     return passed, max(failed, int(status != 0 or passed == 0))
 

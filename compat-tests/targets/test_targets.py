@@ -34,6 +34,8 @@ class Recording(unittest.TestCase):
         self.assertEqual(count(cargo + "    1 passed, 0 failed\n9 passed, 2 failed\n", 1), (9, 2))
         self.assertEqual(count("9 passed, 0 failed\n", 1), (9, 1))
         self.assertEqual(count("", 0), (0, 1))
+        unittest_runs = "Ran 1 test in 2.0s\n\nOK\nRan 5 tests in 9.1s\n\nFAILED (failures=1, errors=2)\n"
+        self.assertEqual(count(unittest_runs, 1), (3, 3))
 
     def test_a_rerun_replaces_only_its_own_result_and_counts_the_failed_attempt(self):
         first, second = (Target(name, "", "echo 2 passed, 0 failed") for name in "ab")

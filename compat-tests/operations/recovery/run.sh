@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Restores, failovers and other operator actions under Kafka, SQL and pgQueue traffic.
 #
+#   run.sh build
 #   run.sh test BINARY [TEST...]   every test, or the named ones: test_history, test_consumers.Consumers.test_promotion
 #
 # HISTORY_SEED repeats the actions of a history run; HISTORY_ROUNDS sets their number. Even seeds use a multi-host URL.
@@ -8,11 +9,12 @@
 # KEEP_FILES=1 keeps each test's data directory and logs.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+[[ ${1:-} != build ]] || exec "$here/../../applications/datahub/run.sh" build
 if [[ ${1:-} != test || $# -lt 2 ]]; then
   sed -n '2,/^set/s/^# \{0,1\}//p' "${BASH_SOURCE[0]}" >&2
   exit 2
 fi
-"$here/../../applications/datahub/run.sh" build
+"$0" build
 python=${COMPAT_WORK:-$here/../../../.dev/compat}/datahub/venv/bin/python
 GATEWAY=$(realpath "$2")
 export GATEWAY PYTHONPATH=$here:$here/../..:$here/../../harness/common:$here/../../applications/datahub PYTHONDONTWRITEBYTECODE=1
