@@ -14,9 +14,9 @@ QUICK_C := '--eval=%.o:CFLAGS+=-O0\ -g0'
 
 CORES := $(shell getconf _NPROCESSORS_ONLN)
 # In starting order: the longest targets come first.
-TESTS := test-rust test-clients test-datahub test-metrics test-upgrade test-docs test-runner test-lint
+TESTS := test-rust test-datahub test-clients test-metrics test-upgrade test-docs test-runner test-lint
 # Maximum number of those targets that run concurrently.
-TEST_JOBS := $(CORES)
+TEST_JOBS := 3
 # Name filters of the Rust tests that `make compat` and CI run, but `make test` does not.
 SLOW_TESTS := aged:: browse::scans_return_what chaos cut_off:: multiple_hosts:: failover_clients::
 CARGO_TEST := RUST_TEST_THREADS=$$((2 * $(CORES))) cargo test --workspace --no-fail-fast
