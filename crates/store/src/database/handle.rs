@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use postgres_transport::PipelinedTransaction;
 use sqlx::{Connection, PgConnection, PgPool, Postgres, Row, pool::PoolConnection};
 use tokio::{sync::OnceCell, time::timeout};
 
@@ -183,6 +184,14 @@ impl Database {
     /// Whether connections to the primary go through a connection pooler.
     pub(crate) fn is_pooled(&self) -> bool {
         self.inner.primary.pools_now().is_none_or(|pools| pools.server().is_pooled())
+    }
+
+    /// Starts a transaction on a connection to the primary, without a round trip.
+    pub(crate) async fn begin_pipelined<'c>(
+        &self,
+        connection: &'c mut PgConnection,
+    ) -> Result<PipelinedTransaction<'c>, StoreError> {
+        Ok(PipelinedTransaction::begin(connection, self.is_pooled()).await?)
     }
 
     /// Nothing while no server was the primary yet.

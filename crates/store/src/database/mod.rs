@@ -1,10 +1,8 @@
 //! What all rooms share: connections, table names, settings.
 
-mod connection_string;
 mod encoding;
 mod handle;
 mod password;
-mod pipeline;
 mod pool;
 mod pooler;
 mod pools;
@@ -18,16 +16,17 @@ pub(crate) mod session;
 mod settings;
 mod statements;
 mod tables;
-mod transport;
 mod watch;
 
 pub(crate) use encoding::{Encoding, original};
 pub(crate) use handle::Database;
-pub(crate) use pipeline::{Bind, Bound, CopySink, Pipeline, PipelinedTransaction, Results, Ticket};
 pub use pool::PoolUse;
+pub(crate) use postgres_transport::{
+    Bind, Bound, CopySink, Pipeline, PipelinedTransaction, Results, Statement, Ticket,
+};
 pub(crate) use replica_pool::{ReplicaPermit, ReplicaPool, ReplicaSnapshot};
 pub(crate) use role::{act_as, act_as_gateway};
 #[cfg(test)]
 pub(crate) use statements::token;
-pub(crate) use statements::{Statement, named, prepared, statements};
+pub(crate) use statements::{named, prepared, statements};
 pub use tables::Tables;

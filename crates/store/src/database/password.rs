@@ -9,6 +9,8 @@ use std::{
     time::Duration,
 };
 
+use futures::future::BoxFuture;
+use postgres_transport::{Login, PasswordSource, has_password};
 use tokio::{
     io::{AsyncRead, AsyncReadExt},
     process::Command,
@@ -17,7 +19,6 @@ use tokio::{
 };
 use tokio_util::task::AbortOnDropHandle;
 
-use super::connection_string::{self, Target};
 use crate::{
     config::PostgresConfig,
     error::{Backoff, StoreError},
@@ -52,21 +53,13 @@ enum Source {
     Command(String),
 }
 
-#[derive(Clone, Default, PartialEq, Eq, Hash)]
-struct Login {
-    host: String,
-    port: u16,
-    user: String,
-    database: String,
-}
-
 impl Password {
     /// # Errors
     /// [`StoreError::InvalidConfig`] if the URL contains a password too.
     pub(super) fn new(config: &PostgresConfig, url: &str) -> Result<Password, StoreError> {
         let file = config.database_password_file.clone().map(Source::File);
         let source = file.or_else(|| config.database_password_command.clone().map(Source::Command));
-        if source.is_some() && connection_string::has_password(url) {
+        if source.is_some() && has_password(url) {
             let reason = "--database-url must not contain a password when --database-password-file or \
                  --database-password-command is set";
             return Err(StoreError::InvalidConfig(reason.to_owned()));
@@ -78,22 +71,27 @@ impl Password {
     ///
     /// # Errors
     /// The reason why no password could be read so far. It contains no secret.
-    pub(super) async fn latest(&self, target: &Target) -> Result<Option<String>, String> {
+    async fn latest(&self, login: Login) -> Result<Option<String>, String> {
         let Some(source) = &self.source else { return Ok(None) };
-        let mut latest = self.subscribe(source, target);
+        let mut latest = self.subscribe(source, login);
         let latest = latest.wait_for(Option::is_some).await.map_err(|error| error.to_string())?;
         latest.clone().transpose()
     }
 
     /// Reading continues in a task, because a command can take longer than a connection attempt may.
-    fn subscribe(&self, source: &Source, target: &Target) -> watch::Receiver<Latest> {
-        let Target { host, port, user, database, .. } = target.clone();
+    fn subscribe(&self, source: &Source, login: Login) -> watch::Receiver<Latest> {
         let mut logins = self.logins.lock().unwrap_or_else(PoisonError::into_inner);
-        let (latest, _) = logins.entry(Login { host, port, user, database }).or_insert_with_key(|login| {
+        let (latest, _) = logins.entry(login).or_insert_with_key(|login| {
             let (sender, latest) = watch::channel(None);
             (latest, AbortOnDropHandle::new(tokio::spawn(reload(source.clone(), login.clone(), sender))))
         });
         latest.clone()
+    }
+}
+
+impl PasswordSource for Password {
+    fn password(&self, login: Login) -> BoxFuture<'_, Result<Option<String>, String>> {
+        Box::pin(self.latest(login))
     }
 }
 

@@ -1,10 +1,10 @@
 //! What a pooler in transaction mode does to sessions (B053): it gives that of one client to another one between two
 //! transactions. Both questions are asked with two connections, of which the other one takes the session of the first.
 
+use postgres_transport::Server;
 use sqlx::{AssertSqlSafe, Connection, Executor, PgConnection, Row, SqlSafeStr};
 use uuid::Uuid;
 
-use super::transport::Server;
 use crate::error::{POOLER_LOSES_STATEMENTS, StoreError};
 
 /// How often it is tried: a third client may have been quicker.

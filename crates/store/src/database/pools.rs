@@ -7,13 +7,13 @@ use std::{
 };
 
 use futures::{FutureExt, future::BoxFuture};
+use postgres_transport::Server;
 use sqlx::{PgConnection, Postgres, pool::PoolConnection};
 use tokio::time::timeout;
 
 use super::{
     pool::{Gate, Pool, PoolUse, Size},
     session::Sessions,
-    transport::Server,
     watch::Watch,
 };
 use crate::{config::StoreConfig, error::StoreError};

@@ -5,14 +5,12 @@ use std::{
     time::{Duration, Instant},
 };
 
+use postgres_transport::Sockets;
 use sqlx::{Postgres, pool::PoolConnection};
 use tokio::{sync::watch, time::timeout};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::{
-    password::Password, pool::Pool, pools::Pools, replay::ReplayProgress, servers::Servers, tables::Tables,
-    transport::Sockets,
-};
+use super::{password::Password, pool::Pool, pools::Pools, replay::ReplayProgress, servers::Servers, tables::Tables};
 use crate::{config::StoreConfig, error::StoreError};
 
 /// An error: there was no primary so far, or the last one must no longer be used.

@@ -9,17 +9,14 @@ use std::{
     time::{Duration, Instant},
 };
 
+use postgres_transport::{Relay, Server};
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection};
 use tokio::{
     sync::{OnceCell, OwnedSemaphorePermit, Semaphore},
     time::timeout,
 };
 
-use super::{
-    pooler,
-    settings::Settings,
-    transport::{Relay, Server},
-};
+use super::{pooler, settings::Settings};
 use crate::{config::StoreConfig, error::StoreError};
 
 pub(crate) struct ReplicaPool {
@@ -58,11 +55,11 @@ impl ReplicaPool {
     /// Connects when first used. Must be called in a tokio runtime.
     pub(super) fn new(config: &StoreConfig, server: &Server) -> Result<ReplicaPool, StoreError> {
         let postgres = &config.postgres;
-        let settings = Arc::new(Settings::new(postgres));
+        let settings = Settings::new(postgres);
         Ok(ReplicaPool {
             server: server.clone(),
             setup_sql: settings.session_sql("pgqueue-gateway replica"),
-            relay: server.relay(Some(settings))?,
+            relay: server.relay(Some(settings.for_transactions()))?,
             permits: Arc::new(Semaphore::new(postgres.db_max_connections.div_ceil(2) as usize)),
             idle: Mutex::default(),
             pooler_checked: OnceCell::new(),

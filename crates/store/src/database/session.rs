@@ -5,16 +5,14 @@ use std::{
     time::{Duration, Instant},
 };
 
+use postgres_transport::{Relay, Server};
 use sqlx::{
     AssertSqlSafe, ConnectOptions, Connection, PgConnection, PgPool, Row,
     postgres::{PgConnectOptions, PgPoolOptions},
 };
 use tokio::time::timeout;
 
-use super::{
-    settings::Settings,
-    transport::{Relay, Server},
-};
+use super::settings::Settings;
 use crate::{config::PostgresConfig, error::StoreError};
 
 /// The minimum time between two warnings about connections that could not be set up.
@@ -30,10 +28,10 @@ pub(super) struct Sessions {
 
 impl Sessions {
     pub(super) fn new(config: &PostgresConfig, server: &Server) -> Result<Sessions, StoreError> {
-        let settings = Arc::new(Settings::new(config));
+        let settings = Settings::new(config);
         Ok(Sessions {
             setup_sql: settings.session_sql("pgqueue-gateway"),
-            relay: server.relay(Some(settings))?,
+            relay: server.relay(Some(settings.for_transactions()))?,
             address: server.to_string(),
             warned_at: Mutex::default(),
         })

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use postgres_transport::TransactionSettings;
+
 use crate::config::PostgresConfig;
 
 /// A gateway that loses its network during a transaction holds partition locks for this long.
@@ -72,10 +74,10 @@ impl Settings {
 
     /// Runs at the start of each transaction and returns no rows. Behind a pooler it repeats the session's settings,
     /// because each transaction may run in a different session.
-    pub(super) fn transaction_sql(&self, behind_pooler: bool) -> String {
-        match behind_pooler {
-            true => format!("SELECT WHERE num_nulls({}, {DURABLE_COMMIT}, {IS_GATEWAY}) < 0", self.assignments(true)),
-            false => format!("SELECT WHERE {DURABLE_COMMIT} IS NULL OR {IS_GATEWAY} IS NULL"),
+    pub(super) fn for_transactions(&self) -> TransactionSettings {
+        TransactionSettings {
+            pooled: format!("SELECT WHERE num_nulls({}, {DURABLE_COMMIT}, {IS_GATEWAY}) < 0", self.assignments(true)),
+            direct: format!("SELECT WHERE {DURABLE_COMMIT} IS NULL OR {IS_GATEWAY} IS NULL"),
         }
     }
 

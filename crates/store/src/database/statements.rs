@@ -3,12 +3,10 @@
 
 use std::sync::Arc;
 
-use sqlx::{AssertSqlSafe, Postgres, postgres::PgArguments, query::Query};
+use postgres_transport::Statement;
+use sqlx::AssertSqlSafe;
 
 use super::tables::Tables;
-
-/// A statement that lacks its parameters.
-pub(crate) type Statement<'q> = Query<'q, Postgres, PgArguments>;
 
 /// A struct with a function for each statement; the struct is made of the names of the tables.
 ///

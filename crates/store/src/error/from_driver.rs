@@ -1,3 +1,4 @@
+use postgres_transport::PipelineError;
 use sqlx::postgres::PgDatabaseError;
 
 use super::{sqlstate, store_error::StoreError};
@@ -11,6 +12,12 @@ pub(crate) fn is_query_canceled(error: &sqlx::Error) -> bool {
 pub(crate) fn is_unsupported_call(error: &sqlx::Error) -> bool {
     let code = error.as_database_error().and_then(|error| error.code());
     code.is_some_and(|code| ["42501", "42883", "0A000", "55000", "XX000"].contains(&&*code))
+}
+
+impl From<PipelineError> for StoreError {
+    fn from(failure: PipelineError) -> StoreError {
+        failure.error.into()
+    }
 }
 
 impl From<sqlx::Error> for StoreError {

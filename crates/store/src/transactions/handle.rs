@@ -132,7 +132,7 @@ impl Transactions {
         let encoding = self.db.encoding(&mut connection).await?;
         let id = &*encoding.stored(transactional_id);
         let recovery_epoch = self.recovery.refresh(&mut connection).await?;
-        let mut transaction = PipelinedTransaction::begin(&self.db, &mut connection).await?;
+        let mut transaction = self.db.begin_pipelined(&mut connection).await?;
         transaction.push(Bound::new(self.statements.ensure()).bind(id));
         let hold = Bound::new(self.statements.hold()).bind(id);
         let (_, locked) =
@@ -206,7 +206,7 @@ impl Transactions {
         let encoding = self.db.encoding(&mut connection).await?;
         let id = &*encoding.stored(transactional_id);
         let recovery_epoch = self.recovery.epoch(&mut connection).await?;
-        let mut transaction = PipelinedTransaction::begin(&self.db, &mut connection).await?;
+        let mut transaction = self.db.begin_pipelined(&mut connection).await?;
         let end = End { producer, commits, role, encoding };
         let held = transaction.push(Bound::new(self.statements.hold()).bind(id));
         let preparing = self.prepare(&mut transaction, &end, Some(id));
@@ -256,7 +256,7 @@ impl Transactions {
         let _place = self.ends.acquire().await;
         let mut connection = self.db.acquire_for_coordination().await?;
         let recovery_epoch = self.recovery.epoch(&mut connection).await?;
-        let mut transaction = PipelinedTransaction::begin(&self.db, &mut connection).await?;
+        let mut transaction = self.db.begin_pipelined(&mut connection).await?;
         let hold = Bound::new(self.statements.hold_late()).bind(stored_id);
         let Some((_, locked)) = self.hold(&mut transaction, hold, recovery_epoch).await? else { return Ok(None) };
         self.abort_and_fence(transaction, stored_id, &locked).await.map(Some)
@@ -271,7 +271,7 @@ impl Transactions {
         let _place = self.ends.acquire().await;
         let mut connection = self.db.acquire_for_coordination().await?;
         let recovery_epoch = self.recovery.epoch(&mut connection).await?;
-        let mut transaction = PipelinedTransaction::begin(&self.db, &mut connection).await?;
+        let mut transaction = self.db.begin_pipelined(&mut connection).await?;
         let hold = Bound::new(self.statements.hold_hanging()).bind(producer.id).bind_partitions(partitions);
         let Some((stored_id, found)) = self.hold(&mut transaction, hold, recovery_epoch).await? else {
             return Ok(None);

@@ -5,6 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use postgres_transport::{Server, Sockets};
 use tokio::{
     sync::{Notify, watch},
     task::JoinSet,
@@ -18,13 +19,7 @@ use super::{
     status::{Observation, Status},
 };
 use crate::{
-    database::{
-        connection_string,
-        password::Password,
-        replay::ReplayProgress,
-        tables::Tables,
-        transport::{Server, Sockets},
-    },
+    database::{password::Password, replay::ReplayProgress, tables::Tables},
     error::StoreError,
 };
 
@@ -69,7 +64,7 @@ pub(crate) struct Servers {
 
 impl Servers {
     /// # Errors
-    /// As [`connection_string::targets`].
+    /// [`StoreError::InvalidConfig`] with the reason from [`Server::parse`].
     pub(crate) fn named_by(
         url: &str,
         use_variables: bool,
@@ -77,10 +72,8 @@ impl Servers {
         password: &Arc<Password>,
         sockets: &Arc<Sockets>,
     ) -> Result<Servers, StoreError> {
-        let targets = connection_string::targets(url, use_variables)?;
-        // A URL with one of its own may name another user.
-        let password = if connection_string::has_password(url) { Arc::default() } else { Arc::clone(password) };
-        let servers: Vec<Server> = targets.into_iter().map(|target| Server::new(target, &password, sockets)).collect();
+        let servers = Server::parse(url, use_variables, Some(Arc::<Password>::clone(password)), sockets)
+            .map_err(|reason| StoreError::InvalidConfig(format!("database URL: {reason}")))?;
         let replay = Arc::new(ReplayProgress::new(servers.len()));
         Ok(Servers {
             servers,

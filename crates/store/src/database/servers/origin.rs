@@ -1,9 +1,10 @@
 //! Updates of `kafka_origin`, which pass this process's knowledge on to processes that see only some of the hosts.
 
+use postgres_transport::Server;
 use sqlx::{AssertSqlSafe, Connection};
 
 use super::status::Status;
-use crate::database::{tables::Tables, transport::Server};
+use crate::database::tables::Tables;
 
 /// An update of the row on one host. It has no effect if the row has changed since the host reported it.
 pub(super) struct Update {

@@ -1,12 +1,10 @@
 //! Queries a server's status. No privilege is required: a value that the role cannot read is unknown.
 
+use postgres_transport::Server;
 use sqlx::{AssertSqlSafe, PgConnection, Row, postgres::PgRow};
 
 use super::status::{Origin, Status};
-use crate::{
-    database::{tables::Tables, transport::Server},
-    error::is_unsupported_call,
-};
+use crate::{database::tables::Tables, error::is_unsupported_call};
 
 const NAME: &str = "SET application_name = 'pgqueue-gateway primary check'";
 

@@ -16,7 +16,7 @@ use super::{
     transaction::{Outcome, Part},
 };
 use crate::{
-    database::{Pipeline, PipelinedTransaction},
+    database::Pipeline,
     error::StoreError,
     log::Log,
     offset::Seq,
@@ -56,7 +56,7 @@ pub(super) async fn predicted(
         pipeline.push(batches.bind(log.state.statements.insert_predicted_rows(), rows));
         (pipeline.commit(connection).await?, ends, None)
     } else {
-        let mut transaction = PipelinedTransaction::begin(&log.db, connection).await?;
+        let mut transaction = log.db.begin_pipelined(connection).await?;
         transaction.push(try_locks);
         let ends = transaction.push(ends);
         let rejected = claims.map(|statement| transaction.push(statement));

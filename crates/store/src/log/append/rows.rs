@@ -87,7 +87,8 @@ impl<'w> Batches<'w> {
             }
         }
         for (role, cursors) in of_roles {
-            insert_as(log, transaction.connection().await?, &role, cursors, &mut rows).await?;
+            insert_as(log, transaction.connection().await.map_err(StoreError::from)?, &role, cursors, &mut rows)
+                .await?;
         }
         let statements = &log.state.statements;
         let statement = if is_predicted { statements.copy_predicted_rows() } else { statements.copy_rows() };
@@ -96,8 +97,9 @@ impl<'w> Batches<'w> {
             log.transactions.extend(&self.written, is_predicted).map(|statement| transaction.push(statement));
         let (results, ()) = tokio::join!(transaction.commit(), copy(sink, copied, rows));
         results.map_err(|failure| {
-            let is_blocked = extended == Some(failure.statement) && failure.error.is_contended();
-            WriteError { error: failure.error, blocked: if is_blocked { self.written } else { Vec::new() } }
+            let error = StoreError::from(failure.error);
+            let is_blocked = extended == Some(failure.statement) && error.is_contended();
+            WriteError { error, blocked: if is_blocked { self.written } else { Vec::new() } }
         })
     }
 }

@@ -57,7 +57,7 @@ pub(super) async fn transaction(
     waits: bool,
 ) -> Result<Vec<Outcome>, StoreError> {
     let rows = RowMaker::new(log.db.config().append.payload_compression, log.db.encoding(connection).await?);
-    let mut transaction = PipelinedTransaction::begin(&log.db, connection).await?;
+    let mut transaction = log.db.begin_pipelined(connection).await?;
     let parts = match place_all(log, &mut transaction, work, waits).await {
         Ok(parts) => parts,
         Err(error) if error.may_lie_in_one_row() || error.is_contended() => {
