@@ -2,6 +2,8 @@
 
 use std::{fmt, str::FromStr};
 
+use time::{Duration, UtcDateTime};
+
 /// Microseconds since 1970-01-01 UTC, Postgres's resolution.
 pub(super) type Micros = i64;
 
@@ -47,10 +49,7 @@ impl PartitionInterval {
             PartitionInterval::Day => aligned(DAY, 0),
             // 1970-01-01 was a Thursday.
             PartitionInterval::Week => aligned(7 * DAY, 4 * DAY),
-            PartitionInterval::Month => {
-                let (year, month, _) = civil_from_days(time.div_euclid(DAY));
-                days_from_civil(year, month, 1) * DAY
-            }
+            PartitionInterval::Month => aligned(DAY, 0) - Micros::from(utc(time).day() - 1) * DAY,
         }
     }
 
@@ -89,73 +88,56 @@ impl FromStr for PartitionInterval {
 
 /// As pg_partman 5 names partitions: `YYYYMMDD`, with `_HH24MISS` if not from midnight.
 pub(super) fn name_suffix(time: Micros) -> String {
-    let (year, month, day) = civil_from_days(time.div_euclid(DAY));
-    let second = time.rem_euclid(DAY) / SECOND;
-    let date = format!("{year:04}{month:02}{day:02}");
-    if second == 0 {
-        return date;
+    let time = utc(time);
+    let date = format!("{:04}{:02}{:02}", time.year(), u8::from(time.month()), time.day());
+    match time.as_hms() {
+        (0, 0, 0) => date,
+        (hour, minute, second) => format!("{date}_{hour:02}{minute:02}{second:02}"),
     }
-    format!("{date}_{:02}{:02}{:02}", second / 3600, second / 60 % 60, second % 60)
 }
 
 /// A literal that Postgres reads the same in every time zone.
 pub(super) fn timestamptz(time: Micros) -> String {
-    let (year, month, day) = civil_from_days(time.div_euclid(DAY));
-    let rest = time.rem_euclid(DAY);
-    let second = rest / SECOND;
-    format!(
-        "{year:04}-{month:02}-{day:02} {:02}:{:02}:{:02}.{:06}+00",
-        second / 3600,
-        second / 60 % 60,
-        second % 60,
-        rest % SECOND
-    )
+    let time = utc(time);
+    let (hour, minute, second, microsecond) = time.as_hms_micro();
+    format!("{} {hour:02}:{minute:02}:{second:02}.{microsecond:06}+00", time.date())
 }
 
-/// Days since 1970-01-01 of a date of the proleptic Gregorian calendar. Years are counted from
-/// March, so that the leap day is the last of a year, in eras of 400 years, which are all alike.
-fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
-    let year = if month <= 2 { year - 1 } else { year };
-    let era = year.div_euclid(400);
-    let year_of_era = year.rem_euclid(400);
-    let day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    let day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-    era * 146_097 + day_of_era - 719_468
-}
-
-/// The inverse: year, month 1..=12, day 1..=31.
-fn civil_from_days(days: i64) -> (i64, i64, i64) {
-    let days = days + 719_468;
-    let era = days.div_euclid(146_097);
-    let day_of_era = days.rem_euclid(146_097);
-    let year_of_era = (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let march_month = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * march_month + 2) / 5 + 1;
-    let month = if march_month < 10 { march_month + 3 } else { march_month - 9 };
-    let year = era * 400 + year_of_era + i64::from(month <= 2);
-    (year, month, day)
+/// Saturates at the end of the year 9999.
+fn utc(time: Micros) -> UtcDateTime {
+    UtcDateTime::UNIX_EPOCH.saturating_add(Duration::microseconds(time))
 }
 
 #[cfg(test)]
 mod tests {
+    use time::Date;
+
     use super::*;
 
-    fn at(year: i64, month: i64, day: i64, hour: i64) -> Micros {
-        days_from_civil(year, month, day) * DAY + hour * HOUR
+    fn at(year: i32, month: u8, day: u8, hour: i64) -> Micros {
+        let date = Date::from_calendar_date(year, month.try_into().unwrap(), day).unwrap();
+        date.midnight().as_utc().unix_timestamp() * SECOND + hour * HOUR
     }
 
     #[test]
     fn dates_and_day_numbers_agree_over_four_centuries() {
-        assert_eq!(days_from_civil(1970, 1, 1), 0);
-        assert_eq!(days_from_civil(2000, 3, 1), 11_017);
-        let mut previous = (1869, 12, 31);
-        for days in days_from_civil(1870, 1, 1)..days_from_civil(2270, 1, 1) {
-            let date = civil_from_days(days);
-            assert_eq!(days_from_civil(date.0, date.1, date.2), days);
-            assert!(date > previous && date.2 <= 31);
+        assert_eq!(name_suffix(0), "19700101");
+        assert_eq!(name_suffix(11_017 * DAY), "20000301");
+        let mut previous = "18691231".to_owned();
+        for days in at(1870, 1, 1, 0) / DAY..at(2270, 1, 1, 0) / DAY {
+            let date = name_suffix(days * DAY);
+            assert!(date > previous);
+            let month = PartitionInterval::Month.start_of((days + 1) * DAY - 1);
+            assert_eq!(name_suffix(month), format!("{}01", &date[..6]));
             previous = date;
         }
+    }
+
+    #[test]
+    fn literals_cover_times_before_1970_and_all_four_digit_years() {
+        assert_eq!(timestamptz(-1), "1969-12-31 23:59:59.999999+00");
+        assert_eq!(timestamptz(-62_135_596_800 * SECOND), "0001-01-01 00:00:00.000000+00");
+        assert_eq!(timestamptz(253_402_300_800 * SECOND - 1), "9999-12-31 23:59:59.999999+00");
     }
 
     #[test]
