@@ -1,4 +1,6 @@
 //! The client side of SCRAM (RFC 5802). As in Kafka, passwords are not normalized with SASLprep.
+//!
+//! rsasl cannot send the `tokenauth` extension that delegation tokens require (KIP-48).
 
 use base64::{Engine, prelude::BASE64_STANDARD as BASE64};
 use openssl::{

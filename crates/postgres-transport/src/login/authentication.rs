@@ -39,7 +39,7 @@ pub(super) async fn authenticate(
         AuthMethod::None => return Ok(()),
         AuthMethod::Scram => {
             let (mechanism, binding) = choose_mechanism(&data, target.channel_binding, binding)?;
-            return scram(stream, mechanism, Scram::new(binding), password()?).await;
+            return scram(stream, mechanism, binding, password()?).await;
         }
         AuthMethod::Password => password()?,
         AuthMethod::Md5 => {
@@ -93,14 +93,15 @@ fn choose_mechanism(
     }
 }
 
-async fn scram(stream: &mut Stream, mechanism: &str, exchange: Scram, password: String) -> Result<(), ConnectError> {
-    let first = exchange.first_message();
-    send(stream, |output| frontend::sasl_initial_response(mechanism, first.as_bytes(), output)).await?;
+async fn scram(stream: &mut Stream, mechanism: &str, binding: Binding, password: String) -> Result<(), ConnectError> {
+    let (mut exchange, first) = Scram::start(binding, password)?;
+    send(stream, |output| frontend::sasl_initial_response(mechanism, &first, output)).await?;
     let challenge = expect(stream, SASL_CONTINUE).await?;
-    let derivation = tokio::task::spawn_blocking(move || exchange.final_message(&challenge, &password));
-    let (response, proof) = derivation.await.map_err(io::Error::other)??;
-    send(stream, |output| frontend::sasl_response(response.as_bytes(), output)).await?;
-    proof.verify(&expect(stream, SASL_FINAL).await?)?;
+    let derivation =
+        tokio::task::spawn_blocking(move || exchange.respond(&challenge).map(|response| (response, exchange)));
+    let (response, exchange) = derivation.await.map_err(io::Error::other)??;
+    send(stream, |output| frontend::sasl_response(&response, output)).await?;
+    exchange.verify(&expect(stream, SASL_FINAL).await?)?;
     expect(stream, OK).await.map(drop)
 }
 
