@@ -48,7 +48,7 @@ class SmallWorkspace(unittest.TestCase):
         self.assertRegex(standard_library, r"^Rust standard library 1\.")
 
     def test_bundled_code_and_notice_files_are_included(self):
-        included = {"LICENCE.md": "own terms", "NOTICE": "attribution", "c/zip/COPYING": "bundled terms", "legal/terms": "declared file"}
+        included = {"LICENCE.txt": "own terms", "NOTICE": "attribution", "c/zip/COPYING": "bundled terms", "legal/terms": "declared file"}
         excluded = {"tests/LICENSE": "terms of test data", "src/license.rs": "// source code"}
         self.add("zip-sys", 'license-file = "legal/terms"', {**included, **excluded})
         text = self.notices()
