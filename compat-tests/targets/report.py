@@ -12,10 +12,12 @@ from catalog import TARGETS, Target
 from results import PUBLISHED, RECORDED, ROOT, Result, load
 
 PAGE = ROOT / "docs/compatibility.md"
-#: Targets that repeat another target's tests with a different PostgreSQL version or group protocol.
+#: Targets that repeat another target's tests, for example with a different PostgreSQL version or group protocol.
 REPEATS = {
     **{target.name: "postgres-18" for target in TARGETS if target.name.startswith("postgres-")},
     "suites-librdkafka-consumer": "suites-librdkafka",
+    # Its store and gateway tests also run in the postgres targets, and its result does not separate them from the others.
+    "slow": "postgres-18",
     "suites-librdkafka-consumer-settings": "suites-librdkafka-settings",
 }
 #: Unless it is shortened, this target runs its commands with two versions of Kafka's tools and reports the sum.

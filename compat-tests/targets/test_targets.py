@@ -63,7 +63,7 @@ class Reporting(unittest.TestCase):
             return report.summary(results).split("**")[1]
 
         versions = {target.name: 699 for target in TARGETS if target.name.startswith("postgres-")}
-        self.assertEqual(total({**versions, "postgres-15": 700, "docs": 28}), "728 passed, 0 failed")
+        self.assertEqual(total({**versions, "postgres-15": 700, "slow": 20, "docs": 28}), "728 passed, 0 failed")
         self.assertEqual(total(versions, failed=1), f"699 passed, {len(versions)} failed")
         self.assertEqual(total({"suites-librdkafka": 86, "suites-librdkafka-consumer": 84, "suites-librdkafka-settings": 25,
                                 "suites-librdkafka-consumer-settings": 24, "suites-librdkafka-share": 31}), "142 passed, 0 failed")
