@@ -18,6 +18,7 @@ mod ends;
 mod expiry;
 mod groups;
 mod leases;
+mod line_endings;
 mod locked;
 mod maintenance;
 mod migrate;

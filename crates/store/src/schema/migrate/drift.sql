@@ -32,7 +32,9 @@ SELECT format('function %s %s', d.signature, CASE WHEN p.oid IS NULL THEN 'is mi
            WHEN d.allows_public THEN format('; GRANT EXECUTE ON FUNCTION %s TO PUBLIC', d.signature)
            ELSE format('; REVOKE EXECUTE ON FUNCTION %s FROM PUBLIC', d.signature) END AS repair
   FROM declared d LEFT JOIN pg_proc p USING (oid)
- WHERE p.oid IS NULL OR p.prosrc <> d.body OR p.provolatile::text <> d.volatility OR p.proisstrict <> d.is_strict
+ -- An earlier release that was built from files with CRLF line endings installed the bodies in that form.
+ WHERE p.oid IS NULL OR replace(p.prosrc, E'\r\n', E'\n') <> d.body
+    OR p.provolatile::text <> d.volatility OR p.proisstrict <> d.is_strict
     OR NOT d.settings <@ ARRAY(SELECT lower(split_part(setting, '=', 1)) FROM unnest(p.proconfig) setting)
 UNION
 SELECT format('PUBLIC can execute function %s, which runs with its owner''s privileges', f.signature),

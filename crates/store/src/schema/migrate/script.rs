@@ -1,6 +1,6 @@
 //! The texts of `/migrations` and `/sql`, and how they are cut into steps.
 
-use std::fmt;
+use std::{fmt, sync::OnceLock};
 
 use clap::ValueEnum;
 use sha2::{Digest, Sha256};
@@ -39,15 +39,16 @@ impl fmt::Display for SchemaProfile {
 pub(super) struct Script {
     /// File name; what the ledger calls it.
     pub(super) name: &'static str,
-    text: &'static str,
+    source: &'static str,
+    text: OnceLock<String>,
 }
 
 macro_rules! script {
     ($name:literal) => {
-        Script { name: $name, text: include_str!(concat!("../../../../../migrations/", $name)) }
+        Script::new($name, include_str!(concat!("../../../../../migrations/", $name)))
     };
     ($subject:literal, $name:literal) => {
-        Script { name: $name, text: include_str!(concat!("../../../../../sql/", $subject, "/", $name)) }
+        Script::new($name, include_str!(concat!("../../../../../sql/", $subject, "/", $name)))
     };
 }
 
@@ -169,18 +170,33 @@ pub(super) struct Step {
 }
 
 impl Script {
+    const fn new(name: &'static str, source: &'static str) -> Script {
+        Script { name, source, text: OnceLock::new() }
+    }
+
+    /// The source with LF line endings, whichever the checkout had.
+    fn text(&self) -> &str {
+        self.text.get_or_init(|| self.source.replace("\r\n", "\n"))
+    }
+
     pub(super) fn is_repeatable(&self) -> bool {
         self.name.starts_with('R')
     }
 
     /// SHA-256 of the file, hexadecimal; the tokens are not filled in, so it is the same everywhere.
     pub(super) fn checksum(&self) -> String {
-        Sha256::digest(self.text.as_bytes()).iter().map(|byte| format!("{byte:02x}")).collect()
+        sha256(self.text())
+    }
+
+    /// Also accepts the checksum that an earlier release stored if it was built from files with CRLF line endings. That
+    /// checksum is never rewritten, because such a gateway may still be in use.
+    pub(super) fn has_checksum(&self, stored: &str) -> bool {
+        stored == self.checksum() || stored == sha256(&self.text().replace('\n', "\r\n"))
     }
 
     /// The parts that start with a line `-- step: title`, after a header; or all of it.
     pub(super) fn steps(&self, tables: &Tables) -> Vec<Step> {
-        let text = tables.fill_tokens(self.text);
+        let text = tables.fill_tokens(self.text());
         if !text.contains(STEP) {
             return vec![Step::new(1, &text)];
         }
@@ -190,6 +206,10 @@ impl Script {
             .map(|(part, number)| Step::new(number, part.split_once('\n').map_or("", |(_, sql)| sql)))
             .collect()
     }
+}
+
+fn sha256(text: &str) -> String {
+    Sha256::digest(text).iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 const STEP: &str = "-- step: ";
@@ -235,6 +255,22 @@ mod tests {
         assert_eq!(newest, SCHEMA_VERSION);
         let version = env!("CARGO_PKG_VERSION");
         assert!(version.starts_with(&format!("0.{newest}.")), "change version {version} to 0.{newest}.0 in Cargo.toml");
+    }
+
+    #[test]
+    fn line_endings_change_neither_the_checksum_nor_the_steps() {
+        let tables = Tables::new("q", "mq").unwrap();
+        let steps = |script: &Script| Vec::from_iter(script.steps(&tables).into_iter().map(|step| step.sql));
+        for script in FIRST.into_iter().chain(&VERSIONED).chain(&REPEATABLE) {
+            let lines = script.source.lines().flat_map(|line| [line, "\r\n"]);
+            let converted = Script::new(script.name, String::from_iter(lines).leak());
+            assert_eq!(
+                (converted.checksum(), steps(&converted)),
+                (script.checksum(), steps(script)),
+                "{}",
+                script.name
+            );
+        }
     }
 
     #[test]

@@ -240,7 +240,7 @@ impl Facts {
     }
 
     fn is_current(&self, script: &Script) -> bool {
-        self.ledger.get(script.name).is_some_and(|checksum| *checksum == script.checksum())
+        self.ledger.get(script.name).is_some_and(|checksum| script.has_checksum(checksum))
     }
 
     /// Numbered scripts of the ledger that this gateway does not know, and a later revision of the others.
