@@ -15,13 +15,13 @@ DECLARE
     existing  text;
     violated  text;
 BEGIN
-    IF topic IS NULL OR topic COLLATE "C" !~ '^[A-Za-z0-9._-]{1,249}$' OR topic IN ('.', '..') THEN
+    IF topic IS NULL OR topic COLLATE "C" !~ '^[A-Za-z0-9._-]{1,{MAX_TOPIC_NAME_LENGTH}}$' OR topic IN ('.', '..') THEN
         RAISE EXCEPTION 'invalid topic name "%"', topic USING ERRCODE = 'invalid_parameter_value',
-            HINT = 'A topic name has 1 to 249 ASCII letters, digits, periods, underscores and hyphens, and is not "." or "..".';
-    ELSIF topic IN ('__cluster_metadata', '__consumer_offsets', '__share_group_state', '__transaction_state') THEN
+            HINT = 'A topic name has 1 to {MAX_TOPIC_NAME_LENGTH} ASCII letters, digits, periods, underscores and hyphens, and is not "." or "..".';
+    ELSIF topic IN ({INTERNAL_TOPICS}) THEN
         RAISE EXCEPTION 'topic name "%" is reserved for an internal Kafka topic', topic USING ERRCODE = 'invalid_parameter_value';
-    ELSIF partitions NOT BETWEEN 1 AND 4096 THEN
-        RAISE EXCEPTION 'partitions must be from 1 to 4096, not %', partitions USING ERRCODE = 'invalid_parameter_value';
+    ELSIF partitions NOT BETWEEN 1 AND {MAX_PARTITIONS} THEN
+        RAISE EXCEPTION 'partitions must be from 1 to {MAX_PARTITIONS}, not %', partitions USING ERRCODE = 'invalid_parameter_value';
     END IF;
     own := __SCHEMA__.__PREFIX___kafka_validate_topic_configs(configs);
 
@@ -46,9 +46,9 @@ BEGIN
     BEGIN
         INSERT INTO __SCHEMA__.__PREFIX___topic (topic_name, partition_count, retention_max_age_seconds, max_rows_per_topic,
             max_total_payload_bytes, aggressive_retention, kafka_config)
-        VALUES ($1, coalesce($2, (options->>'num.partitions')::int, 2),
+        VALUES ($1, coalesce($2, (options->>'num.partitions')::int, {DEFAULT_PARTITIONS}),
             coalesce(__SCHEMA__.__PREFIX___kafka_age_seconds(
-                coalesce((own->>'retention.ms')::bigint::text, defaults->>'retention.ms', '604800000')), 0),
+                coalesce((own->>'retention.ms')::bigint::text, defaults->>'retention.ms', '{DEFAULT_RETENTION_MS}')), 0),
             coalesce((own->>'pgqueue.max_rows_per_topic')::bigint, 0), coalesce((own->>'pgqueue.max_total_payload_bytes')::bigint, 0),
             coalesce((own->>'pgqueue.aggressive_retention')::boolean, false),
             own - ARRAY['pgqueue.max_rows_per_topic', 'pgqueue.max_total_payload_bytes', 'pgqueue.aggressive_retention']);

@@ -139,15 +139,15 @@ BEGIN
                       coalesce(m.kafka_timestamp, floor(extract(epoch FROM m.enqueued_at) * 1000)::bigint) AS ms
                  FROM __SCHEMA__.__PREFIX___message m
                 WHERE m.topic_id = of_topic AND m.partition_id = $2 AND m.enqueue_seq >= first_seq
-                  AND (m.priority >= 0 OR m.kafka_flags & 48 = 16)
+                  AND (m.priority >= 0 OR m.kafka_flags & {FLAG_BATCH|FLAG_ABORTED} = {FLAG_BATCH})
                   AND m.enqueue_seq < coalesce(__SCHEMA__.__PREFIX___kafka_first_open(of_topic, $2), 9223372036854775807)
                 ORDER BY m.enqueue_seq LIMIT $4 LOOP
-        IF row.flags & 16 = 0 THEN
+        IF row.flags & {FLAG_BATCH} = 0 THEN
             RETURN QUERY SELECT row.enqueue_seq - 1, __SCHEMA__.__PREFIX___kafka_time(row.ms),
-                CASE WHEN row.flags & 1 = 0 THEN
-                    CASE WHEN row.flags & 4 = 0 THEN convert_to(row.routing_key, 'UTF8') ELSE row.kafka_key END END,
-                CASE WHEN row.flags & 2 = 0 AND row.payload_compression = 0 THEN row.payload END, row.headers,
-                CASE WHEN row.flags & 2 = 0 AND row.payload_compression <> 0 THEN 'snappy' END;
+                CASE WHEN row.flags & {FLAG_NULL_KEY} = 0 THEN
+                    CASE WHEN row.flags & {FLAG_BINARY_KEY} = 0 THEN convert_to(row.routing_key, 'UTF8') ELSE row.kafka_key END END,
+                CASE WHEN row.flags & {FLAG_NULL_VALUE} = 0 AND row.payload_compression = {COMPRESSION_NONE} THEN row.payload END, row.headers,
+                CASE WHEN row.flags & {FLAG_NULL_VALUE} = 0 AND row.payload_compression <> {COMPRESSION_NONE} THEN 'snappy' END;
         ELSIF get_byte(row.payload, 22) & 7 > 0 THEN
             RETURN QUERY SELECT row.enqueue_seq - row.kafka_batch_records, __SCHEMA__.__PREFIX___kafka_time(row.ms),
                 NULL::bytea, NULL::bytea, NULL::jsonb,

@@ -86,7 +86,7 @@ LANGUAGE sql STABLE AS $$
           FROM __SCHEMA__.__PREFIX___topic t
          CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_queue_records($3, $5, int8multirange($6) - (
                SELECT coalesce(range_agg(int8range(m.seq + 1 - m.batch_records, m.seq + 1)), '{}')
-                 FROM __SCHEMA__.__PREFIX___kafka_queue_rows($3, $5, $6) m WHERE m.flags & 48 = 48)) l
+                 FROM __SCHEMA__.__PREFIX___kafka_queue_rows($3, $5, $6) m WHERE m.flags & {FLAG_BATCH|FLAG_ABORTED} = {FLAG_BATCH|FLAG_ABORTED})) l
          CROSS JOIN LATERAL (
                SELECT jsonb_object_agg(e.header->>'key', e.header->'v') FILTER (WHERE starts_with(e.header->>'key', '__dlq.errors.')) AS context,
                       jsonb_agg(e.header) FILTER (WHERE NOT starts_with(e.header->>'key', '__dlq.errors.')) AS original
@@ -133,7 +133,7 @@ LANGUAGE sql VOLATILE AS $$
         RETURNING d.queue_id, d.seq
     ), sent AS (
         INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox (transaction_id, topic_id, partition_id, binary_key, value, headers, priority)
-        SELECT __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id()), $2, c.partition_id, c.key, c.value, c.headers, nullif(c.priority, 5)
+        SELECT __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id()), $2, c.partition_id, c.key, c.value, c.headers, nullif(c.priority, {DEFAULT_PRIORITY})
           -- IS TRUE makes this a hash lookup instead of a join, whose plan would depend on row estimates.
           FROM copies c WHERE ((c.queue_id, c.seq) IN (SELECT * FROM revived)) IS TRUE
          ORDER BY c.partition_id, c.seq

@@ -17,7 +17,7 @@ SELECT t.id AS topic_id, p.id AS partition_id, log.start_seq AS log_start_seq, l
  CROSS JOIN LATERAL (
        SELECT greatest(coalesce(k.log_start_seq, 1),
                   CASE WHEN k.compacted_seq IS NULL THEN
-                      coalesce((SELECT m.enqueue_seq + 1 - CASE WHEN m.kafka_flags & 16 <> 0 THEN m.kafka_batch_records ELSE 1 END
+                      coalesce((SELECT m.enqueue_seq + 1 - CASE WHEN m.kafka_flags & {FLAG_BATCH} <> 0 THEN m.kafka_batch_records ELSE 1 END
                                   FROM __SCHEMA__.__PREFIX___message m
                                  WHERE m.topic_id = t.id AND m.partition_id = p.id AND m.enqueue_seq >= coalesce(k.log_start_seq, 1)
                                  ORDER BY m.enqueue_seq LIMIT 1),

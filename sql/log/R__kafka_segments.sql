@@ -6,7 +6,7 @@
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_row_records(kafka_flags smallint, kafka_batch_records int)
 RETURNS int
 LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
-    SELECT CASE WHEN kafka_flags & 16 <> 0 THEN kafka_batch_records ELSE 1 END
+    SELECT CASE WHEN kafka_flags & {FLAG_BATCH} <> 0 THEN kafka_batch_records ELSE 1 END
 $$;
 
 -- step: topics that get segments are known by it

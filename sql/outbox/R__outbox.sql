@@ -48,10 +48,10 @@ BEGIN
         INSERT INTO __SCHEMA__.__PREFIX___message
             (topic_id, partition_id, enqueue_seq, priority, kafka_deliver_at, routing_key, kafka_key, payload, headers, kafka_flags,
              kafka_max_timestamp)
-        SELECT n.topic_id, n.partition_id, $3 + n.number - 1, coalesce(n.priority, 5), n.deliver_at,
+        SELECT n.topic_id, n.partition_id, $3 + n.number - 1, coalesce(n.priority, {DEFAULT_PRIORITY}), n.deliver_at,
                coalesce(n.text_key, E'\\x' || encode(n.binary_key, 'hex'), ''), CASE WHEN n.text_key IS NULL THEN n.binary_key END,
                coalesce(n.value, ''), n.headers,
-               nullif(CASE WHEN n.text_key IS NOT NULL THEN 0 WHEN n.binary_key IS NULL THEN 1 ELSE 4 END + 2 * (n.value IS NULL)::int, 0), $5
+               nullif(CASE WHEN n.text_key IS NOT NULL THEN 0 WHEN n.binary_key IS NULL THEN {FLAG_NULL_KEY} ELSE {FLAG_BINARY_KEY} END + {FLAG_NULL_VALUE} * (n.value IS NULL)::int, 0), $5
           FROM next n ORDER BY n.number
     )
     SELECT (SELECT count(*) FROM gone) < (SELECT count(*) FROM next) INTO was_changed;

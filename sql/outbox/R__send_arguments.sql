@@ -142,7 +142,7 @@ BEGIN
     END IF;
 
     IF has_key AND "partition" IS NULL THEN
-        partitioner := coalesce(config->>'pgqueue.partitioner', 'crc32');
+        partitioner := coalesce(config->>'pgqueue.partitioner', '{DEFAULT_PARTITIONER}');
     END IF;
     IF partitioner NOT IN ('crc32', 'murmur2') THEN
         RAISE EXCEPTION 'pgqueue.partitioner of topic % must be crc32 or murmur2, not "%"', $1, partitioner
@@ -152,9 +152,9 @@ BEGIN
             HINT = format('Specify a partition from 0 to %s, or omit the argument.', partition_count - 1);
     ELSIF has_null_key AND config->>'cleanup.policy' LIKE '%compact%' THEN
         RAISE EXCEPTION 'compacted topic "%" requires a record key', $1 USING ERRCODE = 'null_value_not_allowed';
-    ELSIF priority NOT BETWEEN 0 AND 9 THEN
-        RAISE EXCEPTION 'priority must be from 0 to 9, not %', priority USING ERRCODE = 'invalid_parameter_value',
-            HINT = '0 is the most urgent priority, and 5 is the default.';
+    ELSIF priority NOT BETWEEN 0 AND {MAX_PRIORITY} THEN
+        RAISE EXCEPTION 'priority must be from 0 to {MAX_PRIORITY}, not %', priority USING ERRCODE = 'invalid_parameter_value',
+            HINT = '0 is the most urgent priority, and {DEFAULT_PRIORITY} is the default.';
     ELSIF delay < interval '0' OR NOT isfinite(delay) THEN
         RAISE EXCEPTION 'delay must be a finite interval that is not negative, not "%"', delay
             USING ERRCODE = 'invalid_parameter_value';

@@ -26,8 +26,8 @@ DECLARE
     bands CONSTANT text := (__SCHEMA__.__PREFIX___kafka_topic_defaults() || topic.kafka_config)->>'pgqueue.priority.bands';
 BEGIN
     IF bands IS NULL THEN
-        masks := '{15,112,896}';
-        weights := '{70,20,10}';
+        masks := '{DEFAULT_BAND_MASKS}';
+        weights := '{DEFAULT_BAND_WEIGHTS}';
         RETURN;
     END IF;
     BEGIN

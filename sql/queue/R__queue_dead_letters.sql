@@ -70,11 +70,11 @@ BEGIN
     IF target IS NOT NULL AND settings.copies_records THEN
         SELECT coalesce(range_agg(r * int8range(m.seq + 1 - m.batch_records, m.seq + 1)), '{}') INTO pending
           FROM unnest(seqs) r, __SCHEMA__.__PREFIX___kafka_queue_rows(queue.topic_id, queue.partition_id, r) m
-         WHERE CASE WHEN m.flags & 16 <> 0 THEN get_byte(substr(m.payload, 23, 1), 0) & 7 > 0 END;
+         WHERE CASE WHEN m.flags & {FLAG_BATCH} <> 0 THEN get_byte(substr(m.payload, 23, 1), 0) & 7 > 0 END;
         -- A damaged record must not make the expiry fail, which would stop the queue.
         SELECT pending + coalesce(range_agg(int8range(m.seq, m.seq + 1)), '{}') INTO pending
           FROM unnest(seqs) r, __SCHEMA__.__PREFIX___kafka_queue_rows(queue.topic_id, queue.partition_id, r) m
-         WHERE CASE WHEN m.flags & 18 = 0 AND m.compression <> 0 THEN m.compression <> 1 OR __SCHEMA__.__PREFIX___kafka_snappy_decompress(m.payload) IS NULL END;
+         WHERE CASE WHEN m.flags & {FLAG_NULL_VALUE|FLAG_BATCH} = 0 AND m.compression <> {COMPRESSION_NONE} THEN m.compression <> {COMPRESSION_SNAPPY} OR __SCHEMA__.__PREFIX___kafka_snappy_decompress(m.payload) IS NULL END;
     END IF;
     dead := ROW(queue.id, NULL, clock_timestamp(), target, delivery.delivery_count, delivery.priority, false, reason);
     INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_dead (queue_id, seq, dead_at, dead_letter_topic_id, delivery_count, priority, is_pending, reason)

@@ -63,7 +63,7 @@ BEGIN
                               WHERE l.message_id = m.id AND l.message_enqueued_at = m.enqueued_at AND l.consumer_group = queue.consumer_group
                               LIMIT 1) l ON true
          WHERE m.topic_id = queue.topic_id AND m.partition_id = queue.partition_id AND m.enqueue_seq > committed
-           AND m.enqueue_seq < coalesce(end_seq, 9223372036854775807) AND (m.priority + 0 >= 0 OR m.kafka_flags & 16 <> 0)
+           AND m.enqueue_seq < coalesce(end_seq, 9223372036854775807) AND (m.priority + 0 >= 0 OR m.kafka_flags & {FLAG_BATCH} <> 0)
     ), leased AS MATERIALIZED (
         SELECT ARRAY(SELECT coalesce((SELECT max(m.seq) FROM messages m WHERE m.priority = p AND m.lock_owner IS NOT NULL), committed)
                        FROM generate_series(0, 9) p) AS last_seqs
@@ -134,7 +134,7 @@ BEGIN
     IF state.deliveries = '{}' AND state.published_seq = (SELECT __SCHEMA__.__PREFIX___kafka_queue_finished_seq(queue, state))
         AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_rows(queue.topic_id, queue.partition_id,
                             int8range(state.published_seq + 1, greatest(state.cursors[6], state.published_seq) + 1)) m
-                         WHERE state.cursors[6] > state.published_seq AND m.flags & 48 = 16) THEN
+                         WHERE state.cursors[6] > state.published_seq AND m.flags & {FLAG_BATCH|FLAG_ABORTED} = {FLAG_BATCH}) THEN
         SELECT coalesce(range_agg(r), '{}') INTO waiting FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w, unnest(w.seqs) r WHERE w.queue_id = queue.id;
         INSERT INTO __SCHEMA__.__PREFIX___message_group_lease (message_id, message_enqueued_at, consumer_group, lock_owner, locked_until)
         SELECT m.id, m.enqueued_at, queue.consumer_group, '__acked__', 'epoch' FROM __SCHEMA__.__PREFIX___message m

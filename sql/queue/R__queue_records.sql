@@ -95,12 +95,12 @@ LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    value CONSTANT bytea := CASE WHEN compression = 1 THEN __SCHEMA__.__PREFIX___kafka_snappy_decompress(payload) END;
+    value CONSTANT bytea := CASE WHEN compression = {COMPRESSION_SNAPPY} THEN __SCHEMA__.__PREFIX___kafka_snappy_decompress(payload) END;
 BEGIN
     IF value IS NULL THEN
         RAISE EXCEPTION 'cannot decode the record at offset % of partition % of topic "%": %', seq - 1, partition_id,
             (SELECT t.topic_name FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = $3),
-            CASE compression WHEN 1 THEN 'its payload is not a valid Snappy block'
+            CASE compression WHEN {COMPRESSION_SNAPPY} THEN 'its payload is not a valid Snappy block'
                 ELSE format('payload_compression %s is unknown', compression) END
             USING ERRCODE = 'feature_not_supported', HINT = 'Correct or delete the row in __PREFIX___message.';
     END IF;
@@ -155,7 +155,7 @@ LANGUAGE sql STABLE AS $$
              WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq >= lower($3)
              ORDER BY m.enqueue_seq LIMIT upper($3) - lower($3)) m
      WHERE m.enqueue_seq - __SCHEMA__.__PREFIX___kafka_row_records(m.kafka_flags, m.kafka_batch_records) < upper($3) - 1
-       AND (m.priority >= 0 OR m.kafka_flags & 16 <> 0)
+       AND (m.priority >= 0 OR m.kafka_flags & {FLAG_BATCH} <> 0)
 $$;
 
 -- step: decoded records, in offset order
@@ -168,13 +168,13 @@ LANGUAGE sql STABLE AS $$
      CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_queue_rows($1, $2, r.seqs) m
      CROSS JOIN LATERAL (
            SELECT m.seq, m."timestamp",
-                  CASE m.flags & 5 WHEN 0 THEN convert_to(m.routing_key, 'UTF8') WHEN 4 THEN m.kafka_key END,
-                  CASE WHEN m.flags & 2 <> 0 THEN NULL WHEN m.compression = 0 THEN m.payload
+                  CASE m.flags & {FLAG_NULL_KEY|FLAG_BINARY_KEY} WHEN 0 THEN convert_to(m.routing_key, 'UTF8') WHEN {FLAG_BINARY_KEY} THEN m.kafka_key END,
+                  CASE WHEN m.flags & {FLAG_NULL_VALUE} <> 0 THEN NULL WHEN m.compression = {COMPRESSION_NONE} THEN m.payload
                        ELSE __SCHEMA__.__PREFIX___kafka_queue_decompress(m.payload, m.compression, $1, $2, m.seq) END,
                   m.headers
-            WHERE m.flags & 16 = 0
+            WHERE m.flags & {FLAG_BATCH} = 0
            UNION ALL
            SELECT m.seq + 1 - m.batch_records + b.delta, b."timestamp", b.key, b.value, b.headers
              FROM __SCHEMA__.__PREFIX___kafka_batch_records(__SCHEMA__.__PREFIX___kafka_queue_slice_batch(m.payload, $1, $2, m.seq, r.seqs)) b
-            WHERE m.flags & 16 <> 0) decoded
+            WHERE m.flags & {FLAG_BATCH} <> 0) decoded
 $$;

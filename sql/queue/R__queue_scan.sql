@@ -6,7 +6,7 @@
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_row_bytes(m __SCHEMA__.__PREFIX___message, is_exact boolean)
 RETURNS bigint
 LANGUAGE sql STABLE AS $$
-    SELECT CASE WHEN ($1).payload_compression <> 1 THEN octet_length(($1).payload)
+    SELECT CASE WHEN ($1).payload_compression <> {COMPRESSION_SNAPPY} THEN octet_length(($1).payload)
                 WHEN $2 THEN (__SCHEMA__.__PREFIX___kafka_snappy_header(($1).payload)).uncompressed_size ELSE octet_length(($1).payload) * 22::bigint END
          + CASE WHEN pg_column_compression(($1).headers) IS NULL THEN coalesce(pg_column_size(($1).headers), 0)
                 WHEN $2 THEN octet_length(($1).headers::text) ELSE 268435456 END
@@ -55,10 +55,10 @@ BEGIN
         (SELECT r.enqueue_seq AS seq, __SCHEMA__.__PREFIX___kafka_row_records(r.kafka_flags, r.kafka_batch_records) AS records, r.kafka_deliver_at AS due_at,
                 __SCHEMA__.__PREFIX___kafka_queue_row_bytes(r, is_limited) AS bytes,
                 r.priority >= 0 AND coalesce(r.priority = lane, true)
-                    OR coalesce(r.kafka_flags & CASE WHEN is_read_committed THEN 48 ELSE 16 END = 16, false) AS is_visible
+                    OR coalesce(r.kafka_flags & CASE WHEN is_read_committed THEN {FLAG_BATCH|FLAG_ABORTED} ELSE {FLAG_BATCH} END = {FLAG_BATCH}, false) AS is_visible
            FROM __SCHEMA__.__PREFIX___message r
           WHERE coalesce(lane, 5) = 5 AND r.topic_id = topic AND r.partition_id = partition AND r.enqueue_seq > after_seq
-            AND (coalesce(r.priority + 0 = lane, true) OR r.kafka_flags & 16 <> 0 OR r.enqueue_seq >= before_seq)
+            AND (coalesce(r.priority + 0 = lane, true) OR r.kafka_flags & {FLAG_BATCH} <> 0 OR r.enqueue_seq >= before_seq)
           ORDER BY r.enqueue_seq)
         UNION ALL
         (SELECT r.enqueue_seq, 1, r.kafka_deliver_at,

@@ -36,7 +36,7 @@ BEGIN
         SELECT CASE WHEN whole_batches THEN max(m.seq) ELSE least(max(m.seq), state.after_seq + max_records) END AS last_seq, sum(m.bytes) AS bytes
           INTO taken
           FROM (SELECT m.enqueue_seq AS seq, greatest(m.enqueue_seq - __SCHEMA__.__PREFIX___kafka_row_records(m.kafka_flags, m.kafka_batch_records), state.after_seq) AS after_seq,
-                       m.priority = 5 AND m.kafka_deliver_at IS NULL OR coalesce(m.kafka_flags & 48 = 16, false) AS is_plain,
+                       m.priority = 5 AND m.kafka_deliver_at IS NULL OR coalesce(m.kafka_flags & {FLAG_BATCH|FLAG_ABORTED} = {FLAG_BATCH}, false) AS is_plain,
                        __SCHEMA__.__PREFIX___kafka_queue_row_bytes(m, false) AS bytes
                   FROM __SCHEMA__.__PREFIX___message m WHERE m.topic_id = $3 AND m.partition_id = chosen AND m.enqueue_seq > state.after_seq
                    AND m.enqueued_at <= statement_timestamp()

@@ -36,11 +36,11 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_settings(consumer_g
     OUT dead_letter_prefix text, OUT copies_records boolean)
 LANGUAGE sql STABLE AS $$
     -- A number that was stored with SQL may be invalid. The default then applies.
-    SELECT coalesce(substring(c->>'share.delivery.count.limit' FROM '^[1-9][0-9]{0,3}$')::int, 5),
-           coalesce(substring(c->>'pgqueue.retry.backoff.ms' FROM '^[0-9]{1,12}$')::bigint, 0),
-           coalesce(substring(c->>'pgqueue.retry.backoff.max.ms' FROM '^[0-9]{1,12}$')::bigint, 900000),
+    SELECT coalesce(substring(c->>'share.delivery.count.limit' FROM '^[1-9][0-9]{0,3}$')::int, {DEFAULT_DELIVERY_COUNT_LIMIT}),
+           coalesce(substring(c->>'pgqueue.retry.backoff.ms' FROM '^[0-9]{1,12}$')::bigint, {DEFAULT_RETRY_BACKOFF_MS}),
+           coalesce(substring(c->>'pgqueue.retry.backoff.max.ms' FROM '^[0-9]{1,12}$')::bigint, {DEFAULT_RETRY_BACKOFF_MAX_MS}),
            nullif(c->>'errors.deadletterqueue.topic.name', ''),
-           coalesce(c->>'errors.deadletterqueue.topic.name.prefix', 'dlq.'),
+           coalesce(c->>'errors.deadletterqueue.topic.name.prefix', '{DEFAULT_DEAD_LETTER_PREFIX}'),
            coalesce(lower(c->>'errors.deadletterqueue.copy.record.enable') = 'true', false)
       FROM (SELECT coalesce((SELECT configs FROM __SCHEMA__.__PREFIX___kafka_config WHERE resource_type = 'group-static' AND resource_name = ''), '{}')
                 || coalesce((SELECT configs FROM __SCHEMA__.__PREFIX___kafka_config WHERE resource_type = 'group' AND resource_name = $1), '{}') AS c
@@ -148,7 +148,7 @@ BEGIN
               FROM __SCHEMA__.__PREFIX___message m
              WHERE m.topic_id = queue.topic_id AND m.partition_id = queue.partition_id
                AND m.enqueue_seq > greatest(state.cursors[6], log.start_seq - 1)
-               AND (m.priority + 0 = 5 OR m.kafka_flags & 16 <> 0 OR m.enqueue_seq >= unfinished)
+               AND (m.priority + 0 = 5 OR m.kafka_flags & {FLAG_BATCH} <> 0 OR m.enqueue_seq >= unfinished)
              ORDER BY m.enqueue_seq LIMIT 1));
     END IF;
     RETURN greatest(unfinished, log.start_seq) - 1;

@@ -81,14 +81,14 @@ SELECT p.consumer_group, t.topic_name AS topic,
  CROSS JOIN LATERAL (
        SELECT coalesce(sum(b.records) FILTER (WHERE NOT b.is_delayed), 0) AS ready, count(*) FILTER (WHERE b.is_delayed) AS delayed,
               min(b.due_at) FILTER (WHERE NOT b.is_delayed) AS oldest
-         FROM (SELECT least(CASE WHEN m.kafka_flags & 16 <> 0 THEN m.kafka_batch_records ELSE 1 END,
+         FROM (SELECT least(CASE WHEN m.kafka_flags & {FLAG_BATCH} <> 0 THEN m.kafka_batch_records ELSE 1 END,
                             m.enqueue_seq - p.cursors[CASE WHEN m.priority < 0 THEN 6 ELSE m.priority + 1 END]) AS records,
                       greatest(m.enqueued_at, m.kafka_deliver_at) AS due_at, m.kafka_deliver_at > statement_timestamp() IS TRUE AS is_delayed
                  FROM __SCHEMA__.__PREFIX___message m
                 WHERE m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.enqueue_seq > (SELECT min(c) FROM unnest(p.cursors) c)
                   AND m.enqueue_seq < coalesce((SELECT min(x.first_seq) FROM __SCHEMA__.__PREFIX___kafka_transaction_partition x
                                                  WHERE x.topic_id = p.topic_id AND x.partition_id = p.partition_id), p.end_seq)
-                  AND (m.priority >= 0 OR m.kafka_flags & 48 = 16)) b
+                  AND (m.priority >= 0 OR m.kafka_flags & {FLAG_BATCH|FLAG_ABORTED} = {FLAG_BATCH})) b
         WHERE b.records > 0) backlog
  CROSS JOIN LATERAL (
        SELECT coalesce(sum(upper(r.seqs) - lower(r.seqs)) FILTER (WHERE r.state = 'ready'), 0) AS ready,

@@ -13,9 +13,9 @@ SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT t.id, t.partition_count,
            CASE WHEN config->>'min.compaction.lag.ms' ~ '^[+]?[0-9]+$'
-                THEN least((config->>'min.compaction.lag.ms')::numeric, 3155760000000)::bigint ELSE 0 END * interval '1 millisecond',
+                THEN least((config->>'min.compaction.lag.ms')::numeric, 3155760000000)::bigint ELSE {DEFAULT_MIN_COMPACTION_LAG_MS} END * interval '1 millisecond',
            CASE WHEN config->>'delete.retention.ms' ~ '^[+]?[0-9]+$'
-                THEN least((config->>'delete.retention.ms')::numeric, 3155760000000)::bigint ELSE 86400000 END * interval '1 millisecond'
+                THEN least((config->>'delete.retention.ms')::numeric, 3155760000000)::bigint ELSE {DEFAULT_DELETE_RETENTION_MS} END * interval '1 millisecond'
       FROM __SCHEMA__.__PREFIX___kafka_topic_defaults() defaults
      CROSS JOIN __SCHEMA__.__PREFIX___topic t
      CROSS JOIN LATERAL (SELECT defaults || t.kafka_config) AS c(config)
@@ -29,7 +29,7 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_key_hash(routing_key text, kafka_key bytea, kafka_flags smallint)
 RETURNS bigint
 LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
-    SELECT hashtextextended(routing_key, CASE WHEN kafka_flags & 1 = 1 THEN 2 WHEN kafka_key IS NOT NULL THEN 1 ELSE 0 END)
+    SELECT hashtextextended(routing_key, CASE WHEN kafka_flags & {FLAG_NULL_KEY} = {FLAG_NULL_KEY} THEN 2 WHEN kafka_key IS NOT NULL THEN 1 ELSE 0 END)
 $$;
 
 -- step: superseded rows go
@@ -109,7 +109,7 @@ BEGIN
     -- With `since` as a constant the time partitions before it are not opened.
     EXECUTE format('
         WITH next AS MATERIALIZED (
-            SELECT m.enqueue_seq AS seq, m.enqueued_at, coalesce(m.kafka_flags, 0) & 3 <> 0 AS is_tombstone,
+            SELECT m.enqueue_seq AS seq, m.enqueued_at, coalesce(m.kafka_flags, 0) & {FLAG_NULL_KEY|FLAG_NULL_VALUE} <> 0 AS is_tombstone,
                    __SCHEMA__.__PREFIX___kafka_key_hash(m.routing_key, m.kafka_key, m.kafka_flags) AS hash
               FROM __SCHEMA__.__PREFIX___message m
              WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq > $3 AND m.enqueued_at >= %L
@@ -214,7 +214,7 @@ AS $$
     UPDATE __SCHEMA__.__PREFIX___kafka_partition p SET compacted_keys = p.compacted_keys - of_partition.keys
       FROM of_partition WHERE p.topic_id = topic AND p.partition_id = of_partition.partition_id;
     DELETE FROM __SCHEMA__.__PREFIX___message m
-     WHERE m.topic_id = topic AND m.priority = -1 AND (m.payload = '' OR m.kafka_flags & 48 = 48) AND m.enqueued_at < before
+     WHERE m.topic_id = topic AND m.priority = -1 AND (m.payload = '' OR m.kafka_flags & {FLAG_BATCH|FLAG_ABORTED} = {FLAG_BATCH|FLAG_ABORTED}) AND m.enqueued_at < before
        AND m.partition_id IN (SELECT p.partition_id FROM __SCHEMA__.__PREFIX___kafka_partition p WHERE p.topic_id = topic)
        -- pgQueue's clients count on from the last row.
        AND EXISTS (SELECT FROM __SCHEMA__.__PREFIX___message later

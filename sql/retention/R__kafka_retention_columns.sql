@@ -103,7 +103,7 @@ BEGIN
         RAISE insufficient_privilege USING MESSAGE = format('trigger %s must be on the kafka_config table', TG_NAME);
     END IF;
     new_age := coalesce(__SCHEMA__.__PREFIX___kafka_age_seconds(
-        coalesce(__SCHEMA__.__PREFIX___kafka_topic_defaults()->>'retention.ms', '604800000')), 0);
+        coalesce(__SCHEMA__.__PREFIX___kafka_topic_defaults()->>'retention.ms', '{DEFAULT_RETENTION_MS}')), 0);
     IF TG_WHEN = 'AFTER' THEN
         old_age := current_setting('pgqueue.default_age_seconds');
         -- A topic's own limit that equals the new default would look inherited at the next change, so store it explicitly.

@@ -18,7 +18,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_row_sizes(topic bigint, p
 RETURNS TABLE (seq bigint, enqueued_at timestamptz, bytes bigint, payload_bytes bigint, records int)
 LANGUAGE sql STABLE AS $$
     SELECT r.enqueue_seq, r.enqueued_at,
-           CASE WHEN r.kafka_flags & 16 <> 0 THEN r.payload_bytes
+           CASE WHEN r.kafka_flags & {FLAG_BATCH} <> 0 THEN r.payload_bytes
                 ELSE __SCHEMA__.__PREFIX___kafka_prefixed_bytes(r.body_bytes) END,
            r.payload_bytes, __SCHEMA__.__PREFIX___kafka_row_records(r.kafka_flags, r.kafka_batch_records)
       FROM (SELECT m.enqueue_seq, m.enqueued_at, m.payload_bytes, m.kafka_flags, m.kafka_batch_records,
@@ -37,7 +37,7 @@ LANGUAGE sql STABLE AS $$
                      WHERE m.topic_id = topic AND m.partition_id = partition
                        AND m.enqueue_seq >= from_seq AND m.enqueue_seq < until_seq
                        -- Rows that compaction has emptied hold no record.
-                       AND (m.priority >= 0 OR m.kafka_flags & 16 <> 0)
+                       AND (m.priority >= 0 OR m.kafka_flags & {FLAG_BATCH} <> 0)
                      ORDER BY m.enqueue_seq) m
              ORDER BY m.enqueue_seq) r
 $$;

@@ -30,13 +30,14 @@ mod replicas;
 mod retention;
 mod schema;
 mod security;
+mod sql_constants;
 mod store;
 mod transactions;
 
 pub use browse::{Browser, Direction, RecordFilter, Scan, ScanRange, ScanRequest, ScannedRecord};
 pub use catalog::{
     Catalog, ClientQuota, ConfigResource, ConfiguredResources, MAX_PARTITIONS, NewTopic, QuotaEntity, SchemaCheck,
-    SubjectStrategy, Topic, TopicConfig, TopicRef, TopicSize, TopicSummary, retention_seconds,
+    SubjectStrategy, Topic, TopicConfig, TopicRef, TopicSize, TopicSummary, defaults, retention_seconds,
 };
 pub use cluster::{Cluster, Heartbeat, Leadership, Node, Slot, SlotLease, Slots, StalledSessions};
 pub use config::{AppendConfig, NewTopicRetention, PostgresConfig, ReplicaConfig, RetentionConfig, StoreConfig};
@@ -60,7 +61,7 @@ pub use queue::{
     PendingDeadLetters, QueueDepth, QueueSweeper, Queues, Redrive, RedriveRequest, Redriven, ShareMember,
     SharePosition, StartOffset, WakeUps,
 };
-pub use record::{PayloadCompression, STORAGE_FORMAT, Schedule, Scheduling, StorageFormat};
+pub use record::{MAX_PRIORITY, PayloadCompression, STORAGE_FORMAT, Schedule, Scheduling, StorageFormat};
 pub use recovery::Recovery;
 pub use registry::{
     ContextRow, DeletionToken, NewSchema, NewVersion, Page, RegistryConnection, RegistryQueries, RegistryTables,

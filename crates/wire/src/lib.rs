@@ -18,4 +18,4 @@ pub use frame::{DEFAULT_MAX_FRAME, DEFAULT_MAX_OTHER_FRAME, FrameError, FrameHea
 pub use header::RequestHeader;
 pub use message::{DecodeError, EncodeError, decode_request, decode_response, encode_request, encode_response};
 pub use shape::Malformed;
-pub use topic_name::{InvalidTopicName, MAX_TOPIC_NAME_LEN, TopicName, is_internal_topic};
+pub use topic_name::{INTERNAL_TOPICS, InvalidTopicName, MAX_TOPIC_NAME_LEN, TopicName, is_internal_topic};

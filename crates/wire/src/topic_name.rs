@@ -7,11 +7,12 @@ use thiserror::Error;
 pub const MAX_TOPIC_NAME_LEN: usize = 249;
 
 /// Topics that Apache Kafka keeps for itself (Kafka: `Topic.isInternal`, and the log of its metadata).
-const INTERNAL: &[&str] = &["__cluster_metadata", "__consumer_offsets", "__share_group_state", "__transaction_state"];
+pub const INTERNAL_TOPICS: &[&str] =
+    &["__cluster_metadata", "__consumer_offsets", "__share_group_state", "__transaction_state"];
 
 /// No client may make such a topic or write to one.
 pub fn is_internal_topic(name: &str) -> bool {
-    INTERNAL.contains(&name)
+    INTERNAL_TOPICS.contains(&name)
 }
 
 /// A topic name that Kafka would accept (Kafka: `Topic.validate`): 1 to 249 characters of

@@ -4,7 +4,7 @@ use std::{fmt, str::FromStr};
 
 use serde_json::Value;
 
-const PRIORITIES: usize = 10;
+const PRIORITIES: usize = store::MAX_PRIORITY as usize + 1;
 
 /// Validated JSON text. The queue functions in SQL interpret it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -13,8 +13,7 @@ pub struct PriorityBands(String);
 impl PriorityBands {
     /// The topic configuration that holds them.
     pub(crate) const CONFIG: &str = "pgqueue.priority.bands";
-    pub(crate) const DEFAULT: &str =
-        r#"[{"range":[0,3],"weight":70},{"range":[4,6],"weight":20},{"range":[7,9],"weight":10}]"#;
+    pub(crate) const DEFAULT: &str = store::defaults::PRIORITY_BANDS;
 }
 
 impl FromStr for PriorityBands {

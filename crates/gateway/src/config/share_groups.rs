@@ -2,13 +2,9 @@ use std::collections::BTreeMap;
 
 use ::groups::ShareConfig;
 use clap::Args;
+use store::defaults::{DEAD_LETTER_PREFIX, DELIVERY_COUNT_LIMIT, RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MS};
 
 use super::{Contradiction, GroupOverride, ShareOffsetReset};
-
-const DELIVERY_COUNT_LIMIT: i32 = 5;
-const RETRY_BACKOFF_MS: i32 = 0;
-const RETRY_BACKOFF_MAX_MS: i32 = 900_000;
-const DEAD_LETTER_PREFIX: &str = "dlq.";
 
 /// Share groups (KIP-932), and the settings that they have in common with SQL workers.
 #[derive(Debug, Clone, Args)]

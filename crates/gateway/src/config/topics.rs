@@ -18,7 +18,7 @@ pub struct TopicsConfig {
     pub delete_topics: bool,
 
     /// Default number of partitions for new topics, from 1 to 4096 (Kafka: `num.partitions`)
-    #[arg(long, default_value_t = 2, value_name = "N",
+    #[arg(long, default_value_t = store::defaults::PARTITIONS, value_name = "N",
           value_parser = clap::value_parser!(i32).range(1..=MAX_PARTITIONS as i64))]
     pub num_partitions: i32,
 

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use store::{STORAGE_FORMAT, StorageFormat, SubjectStrategy};
+use store::{STORAGE_FORMAT, StorageFormat, SubjectStrategy, defaults};
 
 use super::definition::{
     self, ConfigDef,
@@ -56,7 +56,7 @@ pub(crate) const ALL: &[ConfigDef] = configs! {
     "confluent.value.subject.name.strategy", String, SubjectStrategy::CLASSES[0], None, OneOf(&SubjectStrategy::CLASSES),
         Enforced("How schema validation derives the subject of a value: Confluent's TopicNameStrategy, RecordNameStrategy \
             or TopicRecordNameStrategy, by full class name.");
-    "delete.retention.ms", Long, "86400000", Some("log.cleaner.delete.retention.ms"), Integer(0, i64::MAX),
+    "delete.retention.ms", Long, defaults::DELETE_RETENTION_MS, Some("log.cleaner.delete.retention.ms"), Integer(0, i64::MAX),
         Enforced("How long a tombstone is retained after compaction removes its key's earlier records, in \
             milliseconds.");
     "errors.deadletterqueue.group.enable", Boolean, "false", None, Boolean,
@@ -82,7 +82,7 @@ pub(crate) const ALL: &[ConfigDef] = configs! {
         Enforced("Source of record timestamps. CreateTime keeps the producer's timestamp; LogAppendTime uses the \
             time at which the record is written.");
     "min.cleanable.dirty.ratio", Double, "0.5", Some("log.cleaner.min.cleanable.ratio"), Fraction, EACH_ROUND;
-    "min.compaction.lag.ms", Long, "0", Some("log.cleaner.min.compaction.lag.ms"), Integer(0, i64::MAX),
+    "min.compaction.lag.ms", Long, defaults::MIN_COMPACTION_LAG_MS, Some("log.cleaner.min.compaction.lag.ms"), Integer(0, i64::MAX),
         Enforced("Minimum time that a record is retained before compaction can remove it, in milliseconds.");
     "min.insync.replicas", Int, "1", Some("min.insync.replicas"), Integer(1, INT_MAX), NO_REPLICAS;
     "pgqueue.aggressive_retention", Boolean, "false", None, Boolean,
@@ -95,7 +95,7 @@ pub(crate) const ALL: &[ConfigDef] = configs! {
     "pgqueue.max_total_payload_bytes", Long, "0", None, Integer(0, i64::MAX),
         Enforced("Maximum stored payload size across all partitions, in bytes. Retention deletes the oldest records \
             first. 0 means no limit.");
-    "pgqueue.partitioner", String, "crc32", None, OneOf(&["crc32", "murmur2"]),
+    "pgqueue.partitioner", String, defaults::PARTITIONER, None, OneOf(&["crc32", "murmur2"]),
         Enforced("Hash that maps a key to a partition in the SQL send functions. crc32 matches librdkafka and pgQueue clients; murmur2 matches the Java client.");
     "pgqueue.priority.bands", String, PriorityBands::DEFAULT, None, Rule::PriorityBands,
         Enforced("Priority ranges and their weights, by which share consumers and SQL workers divide the records of a \
@@ -118,7 +118,7 @@ pub(crate) const ALL: &[ConfigDef] = configs! {
     "retention.bytes", Long, "-1", Some("log.retention.bytes"), Integer(i64::MIN, i64::MAX),
         Enforced("Size to retain in each partition, in bytes. Retention deletes older records beyond this size. -1 \
             means no limit.");
-    "retention.ms", Long, "604800000", Some("log.retention.ms"), Integer(-1, i64::MAX),
+    "retention.ms", Long, defaults::RETENTION_MS, Some("log.retention.ms"), Integer(-1, i64::MAX),
         Enforced("How long records are retained after they are stored, in milliseconds. -1 means no limit. Kept in \
             sync with pgQueue's retention_max_age_seconds column.");
     "segment.bytes", Int, "1073741824", Some("log.segment.bytes"), Integer(LEAST_SEGMENT, INT_MAX), NO_FILES;

@@ -15,17 +15,18 @@ use crate::{
     record::{ENQUEUED_MS, FIRST_SEQ, HAS_RECORDS, RECORD_COLUMNS, Timestamp},
 };
 
-const IS_BATCH: &str = "m.kafka_flags & 16 <> 0";
+const IS_BATCH: &str = "m.kafka_flags & {FLAG_BATCH} <> 0";
 /// A batch row, or a row with a binary key.
-const HAS_NO_TEXT_KEY: &str = "m.kafka_flags & 20 <> 0";
-const IS_ABORTED: &str = "m.kafka_flags & 48 = 48";
+const HAS_NO_TEXT_KEY: &str = "m.kafka_flags & {FLAG_BINARY_KEY|FLAG_BATCH} <> 0";
+const IS_ABORTED: &str = "m.kafka_flags & {FLAG_BATCH|FLAG_ABORTED} = {FLAG_BATCH|FLAG_ABORTED}";
 
 /// The `baseTimestamp` field of a batch with CreateTime. The row itself has only the highest timestamp.
-const BASE_TIMESTAMP: &str = "CASE WHEN m.kafka_flags & 24 = 16 THEN substring(m.payload FROM 28 FOR 8) END";
+const BASE_TIMESTAMP: &str = "CASE WHEN m.kafka_flags & {FLAG_LOG_APPEND_TIME|FLAG_BATCH} = {FLAG_BATCH} \
+    THEN substring(m.payload FROM 28 FOR 8) END";
 
 /// Flag 4 means that the key is in `kafka_key`, and flag 1 that it is null.
-const KEY_MATCHES: &str = "CASE WHEN m.kafka_flags & 5 <> 0 \
-    THEN m.kafka_flags & 1 = 0 AND coalesce(m.kafka_key, '') = $7 ELSE {text_key_matches} END";
+const KEY_MATCHES: &str = "CASE WHEN m.kafka_flags & {FLAG_NULL_KEY|FLAG_BINARY_KEY} <> 0 \
+    THEN m.kafka_flags & {FLAG_NULL_KEY} = 0 AND coalesce(m.kafka_key, '') = $7 ELSE {text_key_matches} END";
 /// Naming the collation saves a lookup for every row.
 const TEXT_KEY_MATCHES: &str = "m.routing_key COLLATE \"C\" = $6";
 /// For a key that PostgreSQL might be unable to convert to the database encoding.
@@ -35,7 +36,7 @@ const CONVERTED_KEY_MATCHES: &str = "convert_to(m.routing_key, 'UTF8') = $7";
 const HEADER_MATCHES: &str = "(m.headers @> ANY ($8) OR m.headers ? $9)";
 const HAS_HEADERS: &str = "m.headers IS NOT NULL";
 
-const VALUE_MATCHES: &str = "(m.payload_compression <> 0 OR position($10 IN m.payload) > 0)";
+const VALUE_MATCHES: &str = "(m.payload_compression <> {COMPRESSION_NONE} OR position($10 IN m.payload) > 0)";
 
 /// The whole days before today that count as recent.
 const RECENT_DAYS: i64 = 2;

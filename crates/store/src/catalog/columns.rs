@@ -7,8 +7,6 @@ use sqlx::{Row, postgres::PgRow};
 use crate::error::StoreError;
 
 const RETENTION_MS: &str = "retention.ms";
-/// Kafka's default (`ServerLogConfigs.LOG_RETENTION_HOURS_DEFAULT`).
-const DEFAULT_RETENTION_MS: i64 = 604_800_000;
 
 const AGGRESSIVE_RETENTION: &str = "pgqueue.aggressive_retention";
 const MAX_ROWS_PER_TOPIC: &str = "pgqueue.max_rows_per_topic";
@@ -79,7 +77,7 @@ pub(super) fn without_columns(own: &BTreeMap<String, String>) -> BTreeMap<&str, 
 #[must_use]
 pub fn retention_seconds(own: &BTreeMap<String, String>, defaults: &BTreeMap<String, String>) -> i32 {
     let ms = own.get(RETENTION_MS).or_else(|| defaults.get(RETENTION_MS));
-    match ms.map_or(Ok(DEFAULT_RETENTION_MS), |ms| ms.parse()) {
+    match ms.map_or(super::defaults::RETENTION_MS, String::as_str).parse::<i64>() {
         Err(_) | Ok(..0) => 0,
         // Never 0, which would keep everything.
         Ok(ms) => i32::try_from((ms / 1_000).max(1)).unwrap_or(i32::MAX),

@@ -5,6 +5,7 @@ mod cache;
 mod columns;
 mod config;
 mod config_statements;
+pub mod defaults;
 mod delete;
 mod find;
 mod handle;

@@ -6,7 +6,7 @@ use crate::{
 };
 
 /// Fragment for a log $1, $2: a row `m` of it is of no transaction that is open or was aborted; those stay as they are.
-const IS_SETTLED: &str = "coalesce(m.kafka_flags, 0) & 32 = 0 \
+const IS_SETTLED: &str = "coalesce(m.kafka_flags, 0) & {FLAG_ABORTED} = 0 \
     AND m.enqueue_seq < coalesce({kafka_first_open}($1, $2), 9223372036854775807)";
 
 /// Fragment: a batch row cannot hold the priority or delay of the record row `m`. If `m` ends an idempotent producer's batch,

@@ -79,7 +79,8 @@ pub(crate) fn prepared<'q>(sql: &Arc<str>) -> Statement<'q> {
 
 /// The final text of the statement `name` of `module`.
 pub(crate) fn named(sql: &str, module: &str, name: &str, tables: &Tables, fragments: &[(&str, &str)]) -> Arc<str> {
-    format!("{}\n/* {module}::{name} */", number_parameters(&fill(sql, tables, fragments))).into()
+    let sql = crate::sql_constants::fill(&fill(sql, tables, fragments));
+    format!("{}\n/* {module}::{name} */", number_parameters(&sql)).into()
 }
 
 /// Replaces each `$+n` by the nth parameter after the highest that `sql` has.

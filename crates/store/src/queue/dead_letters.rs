@@ -27,7 +27,8 @@ statements! {
     next_pending: "SELECT d.seq, m.seq AS last_seq, m.payload AS batch \
         FROM (SELECT seq FROM {kafka_queue_dead} WHERE queue_id = $1 AND is_pending ORDER BY seq LIMIT 1) d \
         JOIN {kafka_queue} q ON q.id = $1 \
-        LEFT JOIN LATERAL {kafka_queue_rows}(q.topic_id, q.partition_id, int8range(d.seq, d.seq + 1)) m ON m.flags & 16 <> 0";
+        LEFT JOIN LATERAL {kafka_queue_rows}(q.topic_id, q.partition_id, int8range(d.seq, d.seq + 1)) m \
+          ON m.flags & {FLAG_BATCH} <> 0";
 
     /// ($1 queue, $2 seq, $3 last seq of the batch, $4 the uncompressed batch).
     complete: "SELECT {kafka_queue_complete_dead_letters}($1, $2, $3, $4)";

@@ -21,7 +21,7 @@ WITH positions AS MATERIALIZED (
                      FROM (SELECT m.enqueue_seq, m.enqueued_at, m.kafka_deliver_at, m.priority, m.kafka_flags FROM {message} m
                             WHERE m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.enqueue_seq > p.cursors[6]
                             ORDER BY m.enqueue_seq LIMIT 1000) m
-                    WHERE m.priority = 5 OR m.kafka_flags & 48 = 16
+                    WHERE m.priority = 5 OR m.kafka_flags & {FLAG_BATCH|FLAG_ABORTED} = {FLAG_BATCH}
                    UNION ALL
                    SELECT m.* FROM unnest('{0,1,2,3,4,6,7,8,9}'::int[]) lane CROSS JOIN LATERAL (
                           SELECT m.enqueue_seq, m.enqueued_at, m.kafka_deliver_at FROM {message} m

@@ -160,13 +160,13 @@ record_columns! {
 pub(crate) const ENQUEUED_MS: &str = "floor(extract(epoch from m.enqueued_at) * 1000)::bigint";
 
 /// Whether a row `m` has records: compaction leaves some that have none.
-pub(crate) const HAS_RECORDS: &str = "(m.priority >= 0 OR m.kafka_flags & 16 <> 0)";
+pub(crate) const HAS_RECORDS: &str = "(m.priority >= 0 OR m.kafka_flags & {FLAG_BATCH} <> 0)";
 
 /// The seq of the first record of such a row.
 pub(crate) const FIRST_SEQ: &str = "m.enqueue_seq + 1 - {kafka_row_records}(m.kafka_flags, m.kafka_batch_records)";
 
 /// Values of `priority`.
-pub(super) mod priority {
+pub(crate) mod priority {
     /// pgQueue's default.
     pub(crate) const RECORD: i16 = 5;
     /// No client of pgQueue asks for it.
@@ -174,7 +174,7 @@ pub(super) mod priority {
 }
 
 /// Bits of `kafka_flags`; NULL means none of them.
-pub(super) mod flags {
+pub(crate) mod flags {
     pub(crate) const NULL_KEY: i16 = 1;
     pub(crate) const NULL_VALUE: i16 = 2;
     /// The key is in `kafka_key`; `routing_key` only shows it.
@@ -190,5 +190,5 @@ pub(super) mod flags {
 }
 
 /// Values of `payload_compression`.
-pub(super) const PLAIN: i16 = 0;
-pub(super) const SNAPPY: i16 = 1;
+pub(crate) const PLAIN: i16 = 0;
+pub(crate) const SNAPPY: i16 = 1;

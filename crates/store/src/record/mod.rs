@@ -14,8 +14,8 @@ mod timestamp;
 
 pub(crate) use chunk::RowChunk;
 pub(crate) use columns::{
-    AFTER_ROW_ARRAYS, ENQUEUED_MS, FIRST_SEQ, HAS_RECORDS, ONLY_ROW_ARRAYS, RECORD_COLUMNS, ROW_ARRAYS, ROW_COLUMNS,
-    RecordColumns, Row, RowArrays,
+    AFTER_ROW_ARRAYS, ENQUEUED_MS, FIRST_SEQ, HAS_RECORDS, ONLY_ROW_ARRAYS, PLAIN, RECORD_COLUMNS, ROW_ARRAYS,
+    ROW_COLUMNS, RecordColumns, Row, RowArrays, SNAPPY, flags, priority,
 };
 pub(crate) use copy::CopyEncoder;
 pub(crate) use decode::{RecordRow, Segment, Stored, Value};
@@ -23,6 +23,6 @@ pub use encode::PayloadCompression;
 pub(crate) use encode::{Placement, RowCursor, RowMaker};
 pub(crate) use headers::Header;
 pub(crate) use schedule::SCHEDULING_HEADERS;
-pub use schedule::{Schedule, Scheduling};
+pub use schedule::{MAX_PRIORITY, Schedule, Scheduling};
 pub use storage_format::{STORAGE_FORMAT, StorageFormat};
 pub(crate) use timestamp::Timestamp;

@@ -10,7 +10,8 @@ pub(crate) const SCHEDULING_HEADERS: &str = "pgqueue.scheduling.headers";
 const PRIORITY: &[u8] = b"pgqueue.priority";
 const DELAY_MS: &[u8] = b"pgqueue.delay.ms";
 
-const MAX_PRIORITY: i64 = 9;
+/// The least urgent priority; 0 is the most urgent.
+pub const MAX_PRIORITY: i64 = 9;
 /// 3,650 days. A Unix timestamp that is mistaken for a delay exceeds it.
 const MAX_DELAY_MS: i64 = 315_360_000_000;
 

@@ -15,7 +15,8 @@ const HOUR_SECONDS: u64 = 60 * 60;
 
 /// Fragment: a partition of the transaction of producer $1 joined with its rows there, which are whole record batches.
 const BATCHES: &str = "m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.kafka_producer_id = p.producer_id \
-    AND m.enqueue_seq BETWEEN p.first_seq AND p.last_seq AND m.kafka_flags & 16 <> 0 AND m.enqueued_at >= {since}";
+    AND m.enqueue_seq BETWEEN p.first_seq AND p.last_seq AND m.kafka_flags & {FLAG_BATCH} <> 0 \
+    AND m.enqueued_at >= {since}";
 
 /// Fragment: all batches of the transaction are recent. For a commit ($2), so is the row before each partition's first
 /// batch, which has the running maximum of the timestamps.
@@ -62,8 +63,9 @@ statements! {
                 coalesce(lower(kafka_config->>'pgqueue.scheduling.headers') = 'true', false) AS schedules FROM {topic}) t \
               ON t.id = p.topic_id AND (t.has_rows OR t.schedules) \
             CROSS JOIN LATERAL (SELECT m.topic_id, m.partition_id, m.enqueue_seq, m.enqueued_at, m.payload_bytes, \
-                t.schedules AND m.kafka_flags & 64 <> 0 AS is_scheduled FROM {message} m \
-              WHERE {batches} AND (t.has_rows OR m.kafka_flags & 64 <> 0) ORDER BY m.enqueue_seq LIMIT 1000) m \
+                t.schedules AND m.kafka_flags & {FLAG_SCHEDULED} <> 0 AS is_scheduled FROM {message} m \
+              WHERE {batches} AND (t.has_rows OR m.kafka_flags & {FLAG_SCHEDULED} <> 0) \
+              ORDER BY m.enqueue_seq LIMIT 1000) m \
             WHERE {is_prepared} AND p.producer_id = $1 LIMIT 1000) m) m WHERE bytes_before < 4194304), \
         m AS (DELETE FROM {message} m USING next n WHERE m.topic_id = n.topic_id AND m.partition_id = n.partition_id \
           AND m.enqueue_seq = n.enqueue_seq AND m.enqueued_at = n.enqueued_at AND m.enqueued_at >= {since} \
@@ -82,7 +84,7 @@ statements! {
         FROM m ORDER BY m.topic_id, m.partition_id, m.enqueue_seq";
 
     /// ($1 producer id): readers of committed records pass over what it has written.
-    mark_aborted: "UPDATE {message} m SET kafka_flags = m.kafka_flags | 32::smallint \
+    mark_aborted: "UPDATE {message} m SET kafka_flags = m.kafka_flags | {FLAG_ABORTED}::smallint \
         FROM {kafka_transaction_partition} p WHERE p.producer_id = $1 AND {batches}";
 }
 

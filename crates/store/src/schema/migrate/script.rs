@@ -5,7 +5,7 @@ use std::{fmt, sync::OnceLock};
 use clap::ValueEnum;
 use sha2::{Digest, Sha256};
 
-use crate::database::Tables;
+use crate::{database::Tables, sql_constants};
 
 /// Which keys the pgQueue tables get when the gateway makes them (storage.md D5).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -174,9 +174,13 @@ impl Script {
         Script { name, source, text: OnceLock::new() }
     }
 
-    /// The source with LF line endings, whichever the checkout had.
+    /// The source with LF line endings, whichever the checkout had. A repeatable script includes the values of its
+    /// constants, so that a new value changes its checksum.
     fn text(&self) -> &str {
-        self.text.get_or_init(|| self.source.replace("\r\n", "\n"))
+        self.text.get_or_init(|| {
+            let text = self.source.replace("\r\n", "\n");
+            if self.is_repeatable() { sql_constants::fill(&text) } else { text }
+        })
     }
 
     pub(super) fn is_repeatable(&self) -> bool {
