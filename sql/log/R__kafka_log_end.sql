@@ -37,15 +37,3 @@ LANGUAGE sql STABLE AS $$
               AND m.enqueue_seq >= coalesce(noted.log_start_seq, 1) - 1
             ORDER BY m.enqueue_seq DESC LIMIT 1) last ON true
 $$;
-
--- step: how many records a partition's log has
--- Of a log that was compacted: one for each key, and what came since. A key whose record retention has taken may count for
--- a day.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_log_records(topic_id bigint, partition_id int)
-RETURNS bigint
-LANGUAGE sql STABLE AS $$
-    SELECT least(e.next_seq - e.log_start_seq,
-                 e.next_seq - 1 - (SELECT k.compacted_seq - k.compacted_keys FROM __SCHEMA__.__PREFIX___kafka_partition k
-                                    WHERE k.topic_id = $1 AND k.partition_id = $2))
-      FROM __SCHEMA__.__PREFIX___kafka_log_end($1, $2) e
-$$;

@@ -12,6 +12,8 @@ mod definition;
 mod describe;
 pub(crate) mod group;
 mod kind;
+#[cfg(test)]
+mod sql_rules;
 mod table;
 pub(crate) mod topic;
 mod topic_default;

@@ -31,7 +31,7 @@ const CODECS_OWN: Effect = Effect::Stored("the gateway uses each codec's default
 /// test 0129 sets 20,000).
 const LEAST_SEGMENT: i64 = 14;
 
-/// All of them, by name. `sql/topics/R__topic_configs.sql` repeats the names and rules for `create_topic`.
+/// All of them, by name. `sql/topics/R__topic_config_rules.sql` is generated from the names and rules.
 pub(crate) const ALL: &[ConfigDef] = configs! {
     "cleanup.policy", List, "delete", Some("log.cleanup.policy"), ListOf(&["compact", "delete"]),
         Enforced("With delete, old records are removed according to retention.ms and retention.bytes. With compact, \

@@ -77,7 +77,7 @@ async fn sql_knows_the_same_configurations_and_values() {
     let described = describe(&mut client, 4, request(TOPIC, "t", None)).await;
     let names: BTreeSet<String> = described.configs.iter().map(|config| config.name.to_string()).collect();
     let in_sql = sqlx::query_scalar("SELECT name FROM queue.metadata_queue_kafka_topic_config_rules()");
-    assert_eq!(BTreeSet::from_iter(in_sql.fetch_all(&mut sql).await.unwrap()), names, "update R__topic_configs.sql");
+    assert_eq!(BTreeSet::from_iter(in_sql.fetch_all(&mut sql).await.unwrap()), names, "regenerate the rules");
 
     let is_valid = "CREATE FUNCTION is_valid(name text, value text) RETURNS boolean LANGUAGE plpgsql AS $$
         BEGIN RETURN NOT queue.metadata_queue_create_topic('t', 1, jsonb_build_object(name, value));

@@ -7,7 +7,7 @@ use testkit::TestDatabase;
 use crate::{ADVISORY_LOCKS, number, run, texts};
 
 pub const DATAHUB_MADE: &str = include_str!("sql/datahub_made.sql");
-pub const SCRIPTS: [&str; 77] = [
+pub const SCRIPTS: [&str; 79] = [
     "V001__pgqueue.sql",
     "V002__gateway.sql",
     "V003__groups.sql",
@@ -65,6 +65,7 @@ pub const SCRIPTS: [&str; 77] = [
     "R__send_arguments.sql",
     "R__send.sql",
     "R__outbox.sql",
+    "R__topic_config_rules.sql",
     "R__topic_configs.sql",
     "R__create_topic.sql",
     "R__queue_records.sql",
@@ -84,6 +85,7 @@ pub const SCRIPTS: [&str; 77] = [
     "R__redrive.sql",
     "R__views.sql",
     "R__schema_registry.sql",
+    "R__older_gateways.sql",
     "R__privileges.sql",
 ];
 

@@ -94,7 +94,7 @@ pub(super) static VERSIONED: [Script; 31] = [
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 45] = [
+pub(super) static REPEATABLE: [Script; 47] = [
     script!("log", "R__functions.sql"),
     script!("log", "R__kafka_segments.sql"),
     script!("log", "R__kafka_transactions.sql"),
@@ -120,6 +120,7 @@ pub(super) static REPEATABLE: [Script; 45] = [
     script!("outbox", "R__send_arguments.sql"),
     script!("api", "R__send.sql"),
     script!("outbox", "R__outbox.sql"),
+    script!("topics", "R__topic_config_rules.sql"),
     script!("topics", "R__topic_configs.sql"),
     script!("api", "R__create_topic.sql"),
     script!("queue", "R__queue_records.sql"),
@@ -139,11 +140,12 @@ pub(super) static REPEATABLE: [Script; 45] = [
     script!("api", "R__redrive.sql"),
     script!("api", "R__views.sql"),
     script!("api", "R__schema_registry.sql"),
+    script!("older_gateways", "R__older_gateways.sql"),
     script!("security", "R__privileges.sql"),
 ];
 
 /// Of the texts of [`REPEATABLE`], raised with each change, by which gateways of two versions at one database know whose are newer.
-const REVISION: u32 = 9;
+const REVISION: u32 = 10;
 
 /// What the ledger calls a revision. Like that of a numbered script, a name that a gateway does not know is of a newer one.
 const REVISION_NAME: &str = "V_functions_";
@@ -250,7 +252,7 @@ mod tests {
     fn a_change_of_the_functions_is_another_revision() {
         let all: String = REPEATABLE.iter().map(Script::checksum).collect();
         let now = Sha256::digest(all).iter().take(8).map(|byte| format!("{byte:02x}")).collect::<String>();
-        assert_eq!((REVISION, now.as_str()), (9, "f4fcb2b63532c3ed"), "raise REVISION, and put both here");
+        assert_eq!((REVISION, now.as_str()), (10, "f4fcb2b63532c3ed"), "raise REVISION, and put both here");
     }
 
     #[test]
