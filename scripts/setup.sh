@@ -25,11 +25,10 @@ need_postgres() {
     missing+=(postgresql)
 }
 
-# need_extension NAME: one of Postgres that DataHub's set-up uses. Its package is named after the server's version, so it
-# comes last.
+# need_extension NAME PACKAGE: a PostgreSQL extension. The package's full name has the server's version, so it comes last.
 extensions=()
 need_extension() {
-    compgen -G "/usr/share/postgresql/*/extension/pg_$1.control" >/dev/null || extensions+=("$1")
+    compgen -G "/usr/share/postgresql/*/extension/$1.control" >/dev/null || extensions+=("$2")
 }
 
 need_openssl() {
@@ -75,8 +74,9 @@ need_python() {
 
 need_test() {
     need_dev
-    need_extension partman
-    need_extension cron
+    need_extension pg_partman partman
+    need_extension pg_cron cron
+    need_extension plpgsql_check plpgsql-check
     need_python
     need promtool prometheus
     need /usr/sbin/pgbouncer pgbouncer
@@ -162,7 +162,7 @@ fi
 
 list=$([ "${#missing[@]}" -eq 0 ] || printf '%s\n' "${missing[@]}" | sort -u | tr '\n' ' ')
 # Before bash 4.4, `set -u` rejects the expansion of an empty array.
-wanted=$list${extensions[0]+${extensions[*]/#/pg_}}
+wanted=$list${extensions[0]+${extensions[*]/#/postgresql-VERSION-}}
 command -v apt-get >/dev/null 2>&1 ||
     { echo "apt-get was not found; install the equivalents of these Debian packages: $wanted" >&2; exit 1; }
 as_root=()

@@ -396,6 +396,8 @@ DECLARE
     these  record;
     leaf   record;
 BEGIN
+    -- For plpgsql_check, which cannot derive the result of a dynamic statement.
+    PERFORM 'PRAGMA:TYPE: gone (ctids tid[], ids bigint[], topics bigint[], partitions int[], seqs bigint[], relations oid[])';
     deleted := 0;
     IF "position" IS NULL THEN
         UPDATE __SCHEMA__.__PREFIX___kafka_partition k

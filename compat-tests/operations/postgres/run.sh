@@ -34,8 +34,8 @@ for line in sys.stdin:
         print(message["executable"])' "$1" <"$work/built.json"
 }
 
-# These servers come without pg_partman and pg_cron, which one test each is about.
-without=(--skip where_pg_partman_is_registered --skip pg_cron_does_it)
+# These servers come without pg_partman, pg_cron and plpgsql_check, which one test each is about.
+without=(--skip where_pg_partman_is_registered --skip pg_cron_does_it --skip plpgsql_check)
 
 # test_with VERSION CRATE [FILTER...]: adds to the counts.
 test_with() {

@@ -32,6 +32,7 @@ mod outbox_order;
 mod partman;
 mod pgpool;
 mod pgqueue;
+mod plpgsql_check;
 mod pool;
 mod predicted_appends;
 mod primary_change;
