@@ -60,6 +60,7 @@ mod server_settings;
 mod slots;
 mod sql_queue;
 mod standby;
+mod tables_file;
 mod tail;
 mod texts;
 mod time_partitions;
