@@ -30,7 +30,10 @@ SET enable_bitmapscan = off
 AS $$
 #variable_conflict use_column
 DECLARE
-    was_changed boolean;
+    timestamp_type CONSTANT text := (SELECT (__SCHEMA__.__PREFIX___kafka_topic_defaults() || t.kafka_config)->>'message.timestamp.type'
+                                       FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = $1);
+    time_flag      CONSTANT int := CASE timestamp_type WHEN 'LogAppendTime' THEN {FLAG_LOG_APPEND_TIME} ELSE 0 END;
+    was_changed    boolean;
 BEGIN
     WITH next AS MATERIALIZED (
         SELECT o.*, row_number() OVER (ORDER BY c."position", o.id) AS number,
@@ -51,7 +54,8 @@ BEGIN
         SELECT n.topic_id, n.partition_id, $3 + n.number - 1, coalesce(n.priority, {DEFAULT_PRIORITY}), n.deliver_at,
                coalesce(n.text_key, E'\\x' || encode(n.binary_key, 'hex'), ''), CASE WHEN n.text_key IS NULL THEN n.binary_key END,
                coalesce(n.value, ''), n.headers,
-               nullif(CASE WHEN n.text_key IS NOT NULL THEN 0 WHEN n.binary_key IS NULL THEN {FLAG_NULL_KEY} ELSE {FLAG_BINARY_KEY} END + {FLAG_NULL_VALUE} * (n.value IS NULL)::int, 0), $5
+               nullif(CASE WHEN n.text_key IS NOT NULL THEN 0 WHEN n.binary_key IS NULL THEN {FLAG_NULL_KEY} ELSE {FLAG_BINARY_KEY} END
+                      + {FLAG_NULL_VALUE} * (n.value IS NULL)::int + time_flag, 0), $5
           FROM next n ORDER BY n.number
     )
     SELECT (SELECT count(*) FROM gone) < (SELECT count(*) FROM next) INTO was_changed;

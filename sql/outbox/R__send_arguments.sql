@@ -84,8 +84,7 @@ BEGIN
         CONTINUE WHEN NOT header ? member;
         -- encode() breaks lines after 76 characters.
         encoded := translate(header->>member, E'\r\n', '');
-        IF jsonb_typeof(header->member) <> 'string' OR octet_length(encoded) % 4 <> 0
-            OR encoded !~ '^[A-Za-z0-9+/]*(?:[AQgw]==|[AEIMQUYcgkosw048]=)?$' THEN
+        IF jsonb_typeof(header->member) <> 'string' OR NOT __SCHEMA__.__PREFIX___kafka_is_base64(encoded) THEN
             RAISE EXCEPTION '"%" of header % must be a padded Base64 string', member, number
                 USING ERRCODE = 'invalid_parameter_value', HINT = hint;
         END IF;

@@ -17,7 +17,8 @@ BEGIN
     INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id)
     VALUES (transaction_key, dead.dead_letter_topic_id, source.target_partition) ON CONFLICT DO NOTHING;
     INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox (transaction_id, topic_id, partition_id, binary_key, value, headers)
-    SELECT transaction_key, dead.dead_letter_topic_id, source.target_partition, $2, $3, coalesce($4, '[]') || jsonb_agg(
+    SELECT transaction_key, dead.dead_letter_topic_id, source.target_partition, $2, $3,
+           coalesce(__SCHEMA__.__PREFIX___kafka_normalize_headers($4), '[]') || jsonb_agg(
                jsonb_build_object('key', '__dlq.errors.' || h.name, 'v', translate(encode(convert_to(h.content, 'UTF8'), 'base64'), E'\n', '')))
       FROM (VALUES ('topic', source.topic_name), ('partition', source.partition_id::text), ('offset', (dead.seq - 1)::text),
                    ('group', source.consumer_group), ('delivery.count', dead.delivery_count::text), ('message', dead.reason)) h(name, content);

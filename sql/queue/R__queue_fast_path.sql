@@ -91,6 +91,7 @@ LANGUAGE sql STABLE AS $$
     SELECT m.enqueue_seq, CASE coalesce(m.kafka_flags & {FLAG_NULL_KEY|FLAG_BINARY_KEY}, 0) WHEN 0 THEN convert_to(m.routing_key, 'UTF8') WHEN {FLAG_BINARY_KEY} THEN m.kafka_key END,
            CASE WHEN m.kafka_flags & {FLAG_NULL_VALUE} = {FLAG_NULL_VALUE} THEN NULL ELSE m.payload END, m.headers,
            m.priority + 0 = 5 AND m.payload_compression = {COMPRESSION_NONE} AND m.kafka_deliver_at IS NULL
+               AND (jsonb_typeof(m.headers) = 'array') IS NOT FALSE
       FROM __SCHEMA__.__PREFIX___message m
      WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq > $3 AND m.enqueue_seq <= $3 + $4 AND m.enqueued_at <= statement_timestamp()
      ORDER BY m.enqueue_seq

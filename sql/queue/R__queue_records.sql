@@ -1,93 +1,5 @@
 -- Decodes the records that SQL workers receive (queues.md section 1). A record that cannot be decoded is an error.
 
--- step: the header of a raw Snappy block
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_snappy_header(block bytea, OUT uncompressed_size bigint, OUT header_size int)
-LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE AS $$
-DECLARE
-    prefix CONSTANT bytea := substr(block, 1, 5);
-BEGIN
-    uncompressed_size := 0;
-    header_size := 0;
-    WHILE header_size < length(prefix) LOOP
-        uncompressed_size := uncompressed_size | ((get_byte(prefix, header_size) & 127)::bigint << (7 * header_size));
-        header_size := header_size + 1;
-        EXIT WHEN get_byte(prefix, header_size - 1) < 128;
-    END LOOP;
-END
-$$;
-
--- step: decompressing a raw Snappy block
--- Returns NULL for invalid input. Output collects in a small buffer first, because every append copies its target.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_snappy_decompress(block bytea)
-RETURNS bytea
-LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
-SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    -- Detoasted once, and padded so that a truncated element cannot be read past the end.
-    input    CONSTANT bytea := block || decode('0000000000', 'hex');
-    size     CONSTANT int := length(block);
-    header   CONSTANT record := __SCHEMA__.__PREFIX___kafka_snappy_header(input);
-    place    int := header.header_size;
-    flushed  bytea := '';
-    recent   bytea := '';
-    tag      int;
-    bytes    bigint;
-    distance bigint;
-    piece    bytea;
-BEGIN
-    WHILE place < size LOOP
-        tag := get_byte(input, place);
-        bytes := (tag >> 2) + 1;
-        place := place + 1;
-        IF tag & 3 = 0 THEN
-            IF bytes > 60 THEN
-                bytes := 1;
-                FOR i IN 0 .. (tag >> 2) - 60 LOOP
-                    bytes := bytes + (get_byte(input, place)::bigint << (8 * i));
-                    place := place + 1;
-                END LOOP;
-            END IF;
-            IF place + bytes > size THEN
-                RETURN NULL;
-            END IF;
-            piece := substr(input, place + 1, bytes::int);
-            place := place + bytes;
-        ELSE
-            IF tag & 3 = 1 THEN
-                bytes := ((tag >> 2) & 7) + 4;
-                distance := (tag >> 5 << 8) + get_byte(input, place);
-                place := place + 1;
-            ELSE
-                distance := 0;
-                FOR i IN 0 .. CASE tag & 3 WHEN 2 THEN 1 ELSE 3 END LOOP
-                    distance := distance + (get_byte(input, place)::bigint << (8 * i));
-                    place := place + 1;
-                END LOOP;
-            END IF;
-            IF distance NOT BETWEEN 1 AND length(flushed) + length(recent) THEN
-                RETURN NULL;
-            ELSIF distance <= length(recent) THEN
-                piece := substr(recent, (length(recent) - distance + 1)::int, bytes::int);
-            ELSE
-                piece := substr(flushed, (length(flushed) + length(recent) - distance + 1)::int, bytes::int);
-                piece := piece || substr(recent, 1, (bytes - length(piece))::int);
-            END IF;
-            -- A copy that overlaps its own output repeats.
-            WHILE length(piece) < bytes LOOP
-                piece := substr(piece || piece, 1, bytes::int);
-            END LOOP;
-        END IF;
-        recent := recent || piece;
-        IF length(recent) > 2048 + length(flushed) / 256 THEN
-            flushed := flushed || recent;
-            recent := '';
-        END IF;
-    END LOOP;
-    RETURN CASE WHEN place = size AND length(flushed) + length(recent) = header.uncompressed_size THEN flushed || recent END;
-END
-$$;
-
 -- step: the value of a compressed record row
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_decompress(payload bytea, compression smallint, topic_id bigint, partition_id int, seq bigint)
 RETURNS bytea
@@ -171,7 +83,7 @@ LANGUAGE sql STABLE AS $$
                   CASE m.flags & {FLAG_NULL_KEY|FLAG_BINARY_KEY} WHEN 0 THEN convert_to(m.routing_key, 'UTF8') WHEN {FLAG_BINARY_KEY} THEN m.kafka_key END,
                   CASE WHEN m.flags & {FLAG_NULL_VALUE} <> 0 THEN NULL WHEN m.compression = {COMPRESSION_NONE} THEN m.payload
                        ELSE __SCHEMA__.__PREFIX___kafka_queue_decompress(m.payload, m.compression, $1, $2, m.seq) END,
-                  m.headers
+                  CASE WHEN jsonb_typeof(m.headers) <> 'array' THEN __SCHEMA__.__PREFIX___kafka_normalize_headers(m.headers) ELSE m.headers END
             WHERE m.flags & {FLAG_BATCH} = 0
            UNION ALL
            SELECT m.seq + 1 - m.batch_records + b.delta, b."timestamp", b.key, b.value, b.headers

@@ -36,9 +36,9 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_settings(consumer_g
     OUT dead_letter_prefix text, OUT copies_records boolean)
 LANGUAGE sql STABLE AS $$
     -- A number that was stored with SQL may be invalid. The default then applies.
-    SELECT coalesce(substring(c->>'share.delivery.count.limit' FROM '^[1-9][0-9]{0,3}$')::int, {DEFAULT_DELIVERY_COUNT_LIMIT}),
-           coalesce(substring(c->>'pgqueue.retry.backoff.ms' FROM '^[0-9]{1,12}$')::bigint, {DEFAULT_RETRY_BACKOFF_MS}),
-           coalesce(substring(c->>'pgqueue.retry.backoff.max.ms' FROM '^[0-9]{1,12}$')::bigint, {DEFAULT_RETRY_BACKOFF_MAX_MS}),
+    SELECT coalesce(substring(c->>'share.delivery.count.limit' FROM '^[+]?0*([1-9][0-9]{0,3})$')::int, {DEFAULT_DELIVERY_COUNT_LIMIT}),
+           coalesce(substring(c->>'pgqueue.retry.backoff.ms' FROM '^[+]?0*([0-9]{1,12})$')::bigint, {DEFAULT_RETRY_BACKOFF_MS}),
+           coalesce(substring(c->>'pgqueue.retry.backoff.max.ms' FROM '^[+]?0*([0-9]{1,12})$')::bigint, {DEFAULT_RETRY_BACKOFF_MAX_MS}),
            nullif(c->>'errors.deadletterqueue.topic.name', ''),
            coalesce(c->>'errors.deadletterqueue.topic.name.prefix', '{DEFAULT_DEAD_LETTER_PREFIX}'),
            coalesce(lower(c->>'errors.deadletterqueue.copy.record.enable') = 'true', false)

@@ -41,6 +41,7 @@ mod partitioner;
 mod password;
 mod queue_upkeep;
 mod racks;
+mod record_paths;
 mod records;
 mod refused;
 mod retention;

@@ -36,7 +36,7 @@ impl Browser {
         let order = if direction == Direction::Backward { " DESC" } else { "" };
         let by_time = if ranges.len() > 1 { format!("r.\"timestamp\"{order}, ") } else { String::new() };
         format!(
-            "-- Compressed records appear with a codec and no value, and a search does not match them.\n\
+            "-- Compressed batches appear with a codec and no value, and a search does not match them.\n\
              SELECT p.partition, r.\"offset\", r.\"timestamp\", encode(r.key, 'escape') AS key,\n       \
              encode(r.value, 'escape') AS value, r.headers, r.codec\n\
              FROM (VALUES {partitions}) AS p(partition, from_offset, max_rows)\n\

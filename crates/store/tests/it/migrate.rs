@@ -7,7 +7,7 @@ use testkit::TestDatabase;
 use crate::{ADVISORY_LOCKS, number, run, texts};
 
 pub const DATAHUB_MADE: &str = include_str!("sql/datahub_made.sql");
-pub const SCRIPTS: [&str; 79] = [
+pub const SCRIPTS: [&str; 80] = [
     "V001__pgqueue.sql",
     "V002__gateway.sql",
     "V003__groups.sql",
@@ -61,6 +61,7 @@ pub const SCRIPTS: [&str; 79] = [
     "R__kafka_sequences.sql",
     "R__kafka_recovery.sql",
     "R__designate_primary.sql",
+    "R__decoding.sql",
     "R__records.sql",
     "R__send_arguments.sql",
     "R__send.sql",

@@ -16,6 +16,7 @@ mod model;
 mod offset_changes;
 mod priorities;
 mod privileges;
+mod settings;
 mod settle;
 
 const ISOLATION_LEVELS: [&str; 3] = ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"];
