@@ -1,7 +1,7 @@
 //! A Kafka client that does exactly what it is told: any request at any version, any bytes, any
 //! order. Panics where a test should fail.
 
-use std::{io, net::SocketAddr, time::Duration};
+use std::{io, net::SocketAddr};
 
 use bytes::{Buf, Bytes, BytesMut};
 use kafka_protocol::{
@@ -15,8 +15,7 @@ use tokio::{
 };
 use wire::messages::{RequestKind, ResponseKind};
 
-/// No answer of a test takes longer.
-const PATIENCE: Duration = Duration::from_secs(30);
+use crate::PATIENCE;
 
 /// One connection to a gateway.
 #[derive(Debug)]
@@ -143,7 +142,7 @@ impl Client {
     /// The next frame without its length, or `None` when the gateway has closed the connection.
     ///
     /// # Errors
-    /// If the connection breaks within a frame, or nothing comes in 30 s.
+    /// If the connection breaks within a frame, or nothing comes within [`PATIENCE`].
     pub async fn receive_frame(&mut self) -> io::Result<Option<Bytes>> {
         timeout(PATIENCE, self.read_frame()).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
     }
@@ -163,7 +162,7 @@ impl Client {
     /// Waits until the gateway closes the connection; answers on the way are dropped.
     ///
     /// # Panics
-    /// If it does not within 30 s.
+    /// If it does not within [`PATIENCE`].
     pub async fn wait_closed(&mut self) {
         while self.receive_frame().await.expect("the gateway closes the connection").is_some() {}
     }

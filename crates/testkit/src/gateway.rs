@@ -33,6 +33,7 @@ impl TestGateway {
         config.store.postgres.database_url = Some(database.url().to_owned());
         config.server.listen = ([127, 0, 0, 1], 0).into();
         config.server.http_listen = ([127, 0, 0, 1], 0).into();
+        crate::extend_timeouts(&mut config);
         change(&mut config);
         let handle = Box::pin(Gateway::start(config)).await.expect("the gateway starts");
         Self { handle, database }
