@@ -170,7 +170,7 @@ mod tests {
         let address = listener.local_addr().unwrap();
         let mut waiting = Vec::new();
         for number in 0..400 {
-            let connected = timeout(Duration::from_millis(900), TcpStream::connect(address)).await;
+            let connected = timeout(Duration::from_secs(60), TcpStream::connect(address)).await;
             waiting.push(connected.unwrap_or_else(|_| panic!("connection {number} found no place")).unwrap());
         }
     }

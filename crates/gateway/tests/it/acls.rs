@@ -1,7 +1,5 @@
 //! What clients may do where an authorizer is on.
 
-use std::time::Duration;
-
 use gateway::config::Authorizer;
 use kafka_protocol::{
     messages::{
@@ -11,8 +9,7 @@ use kafka_protocol::{
     },
     protocol::StrBytes,
 };
-use testkit::{Client, TestGateway};
-use tokio::time::{Instant, sleep};
+use testkit::{Client, TestGateway, wait_until};
 use wire::ErrorCode;
 
 use crate::{
@@ -134,16 +131,12 @@ async fn acls_are_created_described_and_deleted() {
 
 /// By SQL, as by another gateway.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_is_seen_within_a_second() {
+async fn a_change_is_seen_without_a_restart() {
     let gateway = gateway().await;
     let mut alice = log_in(&gateway, "alice").await;
     let mut sql = gateway.database().connection().await;
     let insert = "INSERT INTO queue.metadata_queue_kafka_acl (resource_type, resource_name, principal, operation) \
         VALUES ('TOPIC', '*', 'User:alice', 'ALL')";
     sqlx::raw_sql(insert).execute(&mut sql).await.unwrap();
-    let start = Instant::now();
-    while code_of_topic(&mut alice, "orders").await != 0 {
-        assert!(start.elapsed() < Duration::from_secs(3), "1 s, and what a busy machine takes");
-        sleep(Duration::from_millis(20)).await;
-    }
+    wait_until("the new ACL", async || code_of_topic(&mut alice, "orders").await == 0).await;
 }

@@ -1,6 +1,6 @@
 //! Clients whose records are written and read as their role of the database, whose row security decides.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use gateway::config::PasswordsOf;
 use kafka_protocol::messages::CreateDelegationTokenRequest;
@@ -12,7 +12,7 @@ use rdkafka::{
 };
 use sqlx::PgConnection;
 use store::{Store, StoreConfig};
-use testkit::{TestDatabase, TestGateway};
+use testkit::{PATIENCE, TestDatabase, TestGateway, Wait};
 use uuid::Uuid;
 use wire::ErrorCode;
 
@@ -22,9 +22,6 @@ use crate::{
     sasl::{log_in_with, start},
 };
 
-const PATIENCE: Duration = Duration::from_secs(20);
-/// For as long a consumer waits for more than there is.
-const FETCH_WAIT: Duration = Duration::from_secs(1);
 const MESSAGE: &str = "queue.metadata_queue_message";
 
 /// Roles that see and write records whose keys begin with their number.
@@ -61,17 +58,21 @@ async fn send(producer: &FutureProducer, key: &str) -> Result<i64, KafkaError> {
 
 /// Keys from the start of the log until the consumer is at its end.
 fn keys(gateway: &TestGateway, role: &str, end: i64) -> Vec<String> {
+    keys_with_fetch_wait(gateway, role, end, "100")
+}
+
+fn keys_with_fetch_wait(gateway: &TestGateway, role: &str, end: i64, wait_ms: &str) -> Vec<String> {
     let mut config = client(gateway, role);
     config.set("isolation.level", "read_uncommitted");
-    config.set("fetch.min.bytes", "10000").set("fetch.wait.max.ms", FETCH_WAIT.as_millis().to_string());
+    config.set("fetch.min.bytes", "10000").set("fetch.wait.max.ms", wait_ms);
     let consumer: BaseConsumer = config.create().unwrap();
     let mut assignment = TopicPartitionList::new();
     assignment.add_partition_offset("t", 0, Offset::Beginning).unwrap();
     consumer.assign(&assignment).unwrap();
-    let (deadline, mut keys) = (Instant::now() + PATIENCE, Vec::new());
+    let (wait, mut keys) = (Wait::start(), Vec::new());
     let position = || consumer.position().unwrap().find_partition("t", 0).unwrap().offset();
     while position() != Offset::Offset(end) {
-        assert!(Instant::now() < deadline, "{keys:?}, at {:?}", position());
+        wait.check(format!("{keys:?}, at {:?}", position()));
         if let Some(message) = consumer.poll(Duration::from_millis(50)) {
             keys.push(String::from_utf8(message.unwrap().key().unwrap().to_vec()).unwrap());
         }
@@ -98,14 +99,13 @@ async fn a_transaction_is_judged_when_it_commits(gateway: &TestGateway, role: &s
 async fn much_that_is_hidden_holds_nobody_up(gateway: &TestGateway, admin: &mut PgConnection, role: &str) {
     let many = format!(
         "INSERT INTO {MESSAGE} (topic_id, partition_id, routing_key, enqueue_seq, payload) \
-         SELECT id, 0, CASE seq WHEN 100000 THEN '0d' ELSE '1' END, seq, '' \
+         SELECT id, 0, CASE seq WHEN 100000 THEN '0d' ELSE '1' END, seq, \
+         CASE seq WHEN 100000 THEN repeat('x', 10000) ELSE '' END::bytea \
          FROM queue.metadata_queue_topic, generate_series(8, 100000) seq WHERE topic_name = 't'"
     );
     run(admin, &many).await;
-    let started = Instant::now();
-    assert_eq!(keys(gateway, role, 100_000), ["0a", "0b", "0c", "0d"]);
-    // Once, at the end of the log.
-    assert!(started.elapsed() < 3 * FETCH_WAIT, "{:?}", started.elapsed());
+    // The last record fills fetch.min.bytes, so no Fetch has a reason to wait. The wait is librdkafka's maximum.
+    assert_eq!(keys_with_fetch_wait(gateway, role, 100_000, "300000"), ["0a", "0b", "0c", "0d"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,7 +1,5 @@
 //! AlterConfigs, IncrementalAlterConfigs, ListConfigResources: what is set is told, and holds at once.
 
-use std::time::{Duration, Instant};
-
 use bytes::Bytes;
 use kafka_protocol::{
     messages::{
@@ -11,13 +9,13 @@ use kafka_protocol::{
     protocol::StrBytes,
 };
 use sqlx::{AssertSqlSafe, PgConnection};
-use testkit::{Client, TestGateway};
+use testkit::{Client, TestGateway, Wait, wait_until};
 use wire::batch::{BatchBuilder, BatchView, Compression, ProducerFields, Records, TimestampType};
 
 use crate::{
     configs::{BROKER, CLIENT_METRICS, GROUP, TOPIC, describe, find, request},
     samples::{batch, fetch, metadata, produce},
-    two_gateways::{PATIENCE, Second, any_port},
+    two_gateways::{Second, any_port},
 };
 
 const SET: i8 = 0;
@@ -256,14 +254,13 @@ async fn column(sql: &mut PgConnection, expression: &str) -> String {
 
 /// Waits until a gateway tells this value, as another one or SQL has set it.
 async fn tells(client: &mut Client, config: &str, expected: (&str, i8)) {
-    let start = Instant::now();
+    let wait = Wait::start();
     loop {
         let (value, source) = told(client, TOPIC, "t", config).await;
         if (value.as_str(), source) == expected {
             return;
         }
-        assert!(start.elapsed() < PATIENCE, "{config} is {value} by {source}, not {expected:?}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        wait.pause(format!("{config} is {value} by {source}, not {expected:?}")).await;
     }
 }
 
@@ -317,11 +314,7 @@ async fn another_gateway_goes_by_a_change_within_a_second_or_so() {
     let mut two = Client::connect(second.address()).await;
     assert_eq!(write(&mut two, batch(b"x")).await.0, 0);
     set(&mut one, BROKER, "1", "message.max.bytes", "50").await;
-    let start = Instant::now();
-    while write(&mut two, batch(b"x")).await.0 != 10 {
-        assert!(start.elapsed() < PATIENCE);
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    wait_until("the new limit", async || write(&mut two, batch(b"x")).await.0 == 10).await;
     set(&mut two, TOPIC, "t", "max.message.bytes", "100").await;
     tells(&mut one, "max.message.bytes", ("100", 1)).await;
     second.stop().await;

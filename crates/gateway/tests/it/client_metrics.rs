@@ -1,21 +1,19 @@
 //! GetTelemetrySubscriptions and PushTelemetry: what clients report is told to Prometheus.
 
-use std::time::{Duration, Instant};
-
 use bytes::Bytes;
 use kafka_protocol::messages::{ApiKey, ApiVersionsRequest, GetTelemetrySubscriptionsRequest, PushTelemetryRequest};
 use rdkafka::{
     ClientConfig,
     producer::{FutureProducer, FutureRecord},
 };
-use testkit::{Client, TestGateway};
+use testkit::{Client, PATIENCE, TestGateway, Wait};
 use uuid::Uuid;
 
 use crate::{
     alter_configs::set,
     configs::CLIENT_METRICS,
     metrics::until,
-    two_gateways::{PATIENCE, Second, any_port},
+    two_gateways::{Second, any_port},
 };
 
 async fn subscribe(client: &mut Client, interval: &str, clients: &str) {
@@ -43,7 +41,7 @@ async fn librdkafka_reports_what_it_is_asked_for() {
     let (asked, other) = (producer("orders-1"), producer("another"));
     for producer in [&other, &asked] {
         let record = FutureRecord::to("t").key("k").payload("v");
-        producer.send(record, Duration::from_secs(20)).await.unwrap();
+        producer.send(record, PATIENCE).await.unwrap();
     }
     until(gateway.http_address(), |series| {
         let of = |id: &str| {
@@ -63,9 +61,9 @@ async fn a_report_is_taken_by_any_gateway_and_only_if_it_was_asked_for() {
     subscribe(&mut one, "3600000", "").await;
     let second = Second::start(&first, any_port(), |_| {}).await;
     let mut two = Client::connect(second.address()).await;
-    let start = Instant::now();
+    let wait = Wait::start();
     while two.call(0, GetTelemetrySubscriptionsRequest::default()).await.requested_metrics.is_empty() {
-        assert!(start.elapsed() < PATIENCE, "it looks for subscriptions every two seconds");
+        wait.pause("the subscription").await;
     }
     let asked = one.call(0, GetTelemetrySubscriptionsRequest::default()).await;
     assert_eq!((asked.error_code, asked.push_interval_ms, asked.delta_temporality), (0, 300_000, false));

@@ -1,7 +1,5 @@
 //! Consumer protocol groups (KIP-848) on PostgreSQL. The `groups` crate tests the protocol's rules.
 
-use std::time::{Duration, Instant};
-
 use gateway::config::{Authorizer, Config};
 use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest as Request, ConsumerGroupHeartbeatResponse,
@@ -10,7 +8,7 @@ use kafka_protocol::messages::{
 };
 use local_postgres::StopMode;
 use store::Acl;
-use testkit::{Client, TestDatabase, TestGateway};
+use testkit::{Client, TestDatabase, TestGateway, Wait};
 use wire::ErrorCode;
 
 use crate::{
@@ -63,7 +61,7 @@ impl Member {
     }
 
     async fn wait_to_own(&mut self, client: &mut Client, count: usize) {
-        let deadline = Instant::now() + Duration::from_secs(60);
+        let wait = Wait::start();
         loop {
             let response = self.heartbeat(client).await;
             if response.error_code == 0 && self.owned() == count {
@@ -71,8 +69,8 @@ impl Member {
             }
             let is_retriable =
                 response.error_code == 0 || ErrorCode::from_code(response.error_code).unwrap().is_retriable();
-            assert!(is_retriable && Instant::now() < deadline, "{response:?}");
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            assert!(is_retriable, "{response:?}");
+            wait.pause(format!("{response:?}")).await;
         }
     }
 }
@@ -171,10 +169,9 @@ async fn a_new_lease_does_not_touch_the_other_leases() {
     let mut versions = Vec::new();
     for group_id in ["g", "second", "third", "fourth"] {
         assert_eq!(client.call(1, join(group_id, "a", "orders")).await.error_code, 0);
-        let deadline = Instant::now() + Duration::from_secs(60);
+        let wait = Wait::start();
         while !query(gateway.database(), REGISTERED).await.iter().any(|registered| registered == group_id) {
-            assert!(Instant::now() < deadline, "{group_id} was not registered");
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            wait.pause(format!("{group_id} was not registered")).await;
         }
         versions.push(query(gateway.database(), FIRST_LEASES).await);
     }
@@ -286,9 +283,9 @@ async fn the_group_configuration_sets_the_heartbeat_interval_and_session_timeout
     alter_configs::set(&mut client, GROUP_RESOURCE, "g", "consumer.heartbeat.interval.ms", "700").await;
     alter_configs::set(&mut client, GROUP_RESOURCE, "g", "consumer.session.timeout.ms", "5000").await;
     // On a slow machine, a heartbeat does not wait for the configuration to be read.
-    let deadline = Instant::now() + Duration::from_secs(60);
+    let wait = Wait::start();
     while b.heartbeat(&mut client).await.heartbeat_interval_ms != 700 {
-        assert!(Instant::now() < deadline);
+        wait.pause("the new heartbeat interval").await;
     }
     a.wait_to_own(&mut client, 4).await;
     let late = commit("g", "orders", 1).with_member_id(b.request.member_id);

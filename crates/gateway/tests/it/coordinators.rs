@@ -1,14 +1,12 @@
 //! Which of several gateways coordinates a group.
 
-use std::time::{Duration, Instant};
-
 use gateway::config::Config;
 use kafka_protocol::{
     messages::{FindCoordinatorRequest, FindCoordinatorResponse, MetadataResponse},
     protocol::StrBytes,
 };
 use store::NewTopic;
-use testkit::{Client, TestGateway};
+use testkit::{Client, LONG_WAIT, TestGateway, Wait, extend_timeouts, wait_for_lock_waiters};
 
 use crate::{
     group_requests::{commit, committed, fast, fetched, heartbeat, join, sync, text, with_topic},
@@ -18,13 +16,9 @@ use crate::{
 /// Two gateways: each group has one coordinator, both name the same, and the other sends away.
 #[tokio::test(flavor = "multi_thread")]
 async fn two_gateways_share_the_groups_and_one_takes_over() {
-    let lease = |config: &mut Config| {
-        fast(config);
-        config.server.groups.coordinator_lease_ms = 1_500;
-    };
-    let first = TestGateway::start_with(lease).await;
+    let first = TestGateway::start_with(fast).await;
     with_topic(&first).await;
-    let second = second_gateway(&first, lease).await;
+    let second = second_gateway(&first, fast).await;
     let (mut one, mut two) = (first.client().await, Client::connect(second.kafka_addr()).await);
     let ids: Vec<String> = (0..8).map(|number| format!("group-{number}")).collect();
     let owners = owners(&mut one, &mut two, &ids).await;
@@ -33,29 +27,27 @@ async fn two_gateways_share_the_groups_and_one_takes_over() {
     assert_eq!(one.call(4, heartbeat(of_second, 1, "m")).await.error_code, 16);
     assert_eq!(fetched(&mut one, 9, of_second, "orders").await, (0, -1, String::new()), "offsets are everybody's");
     // The slots may be loading for a moment.
-    let deadline = Instant::now() + Duration::from_secs(20);
+    let wait = Wait::start();
     let member = loop {
         let member = two.call(9, join(of_second, "")).await;
         if member.error_code != 14 {
             break member;
         }
-        assert!(Instant::now() < deadline);
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        wait.pause("the slot is loading").await;
     };
     let member = two.call(9, join(of_second, &member.member_id)).await;
     assert_eq!(member.error_code, 0, "{member:?}");
     assert_eq!(two.call(5, sync(5, of_second, &member)).await.error_code, 0);
 
     assert!(second.shutdown().await);
-    let deadline = Instant::now() + Duration::from_secs(20);
+    let wait = Wait::start();
     loop {
         let beat = one.call(4, heartbeat(of_second, 1, &member.member_id)).await;
         if beat.error_code == 0 {
             break;
         }
         assert!([14, 15, 16].contains(&beat.error_code), "{beat:?}");
-        assert!(Instant::now() < deadline);
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        wait.pause("the takeover").await;
     }
 }
 
@@ -65,6 +57,7 @@ async fn second_gateway(first: &TestGateway, options: fn(&mut Config)) -> gatewa
     config.server.listen = ([127, 0, 0, 1], 0).into();
     config.server.http_listen = ([127, 0, 0, 1], 0).into();
     config.server.node_id = 2;
+    extend_timeouts(&mut config);
     options(&mut config);
     gateway::Gateway::start(config).await.unwrap()
 }
@@ -76,14 +69,13 @@ async fn owners(one: &mut Client, two: &mut Client, ids: &[String]) -> Vec<i32> 
     let node_ids = |found: FindCoordinatorResponse| -> Vec<i32> {
         found.coordinators.iter().map(|coordinator| coordinator.node_id.0).collect()
     };
-    let deadline = Instant::now() + Duration::from_secs(20);
+    let wait = Wait::start();
     loop {
         let (of_one, of_two) = (node_ids(one.call(6, find()).await), node_ids(two.call(6, find()).await));
         if of_one == of_two && of_one.contains(&1) && of_one.contains(&2) && !of_one.contains(&-1) {
             return of_one;
         }
-        assert!(Instant::now() < deadline, "{of_one:?} {of_two:?}");
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        wait.pause(format!("{of_one:?} {of_two:?}")).await;
     }
 }
 
@@ -105,7 +97,8 @@ async fn the_leases_of_a_group_do_not_wait_for_another_group() {
     let gateway = TestGateway::start_with(|config| {
         fast(config);
         // The commit must stay blocked for longer than the test waits for a renewal.
-        config.store.postgres.lock_timeout = Duration::from_secs(30);
+        config.store.postgres.lock_timeout = LONG_WAIT;
+        config.store.postgres.statement_timeout = LONG_WAIT;
     })
     .await;
     let mut client = with_topic(&gateway).await;
@@ -119,12 +112,12 @@ async fn the_leases_of_a_group_do_not_wait_for_another_group() {
         .unwrap();
     let mut other = gateway.client().await;
     let waiting = other.send(7, commit("other", "orders", 1)).await;
+    wait_for_lock_waiters(&mut sql, 1).await;
     let before: f64 = sqlx::query_scalar(until).fetch_one(&mut sql).await.unwrap();
-    let deadline = Instant::now() + Duration::from_secs(20);
+    let wait = Wait::start();
     while sqlx::query_scalar::<_, f64>(until).fetch_one(&mut sql).await.unwrap() <= before {
-        assert!(Instant::now() < deadline, "the lease was not renewed");
         assert_eq!(client.call(4, heartbeat("live", member.generation_id, &member.member_id)).await.error_code, 0);
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        wait.pause("the renewal of the lease").await;
     }
     sqlx::raw_sql("ROLLBACK").execute(&mut sql).await.unwrap();
     assert_eq!(committed(&other.receive(waiting).await), 0);

@@ -7,7 +7,7 @@ use kafka_protocol::messages::{
     RenewDelegationTokenRequest, SaslAuthenticateRequest,
 };
 use ring::{digest, hmac, pbkdf2};
-use testkit::{Client, TestGateway};
+use testkit::{Client, LONG_WAIT_MS, TestGateway};
 
 use crate::sasl::{log_in, shake_hands, start};
 
@@ -42,10 +42,10 @@ async fn a_delegation_token_lets_others_in_as_its_owner_until_it_expires() {
     })
     .await;
     let (mut alice, mut bob) = (log_in(&gateway, "alice").await, log_in(&gateway, "bob").await);
-    let ask = CreateDelegationTokenRequest::default().with_max_lifetime_ms(60_000);
+    let ask = CreateDelegationTokenRequest::default().with_max_lifetime_ms(3_600_000);
     let token = alice.call(3, ask.clone()).await;
     assert_eq!((token.error_code, token.principal_name.as_str()), (0, "alice"));
-    assert_eq!(token.expiry_timestamp_ms, token.issue_timestamp_ms + 60_000);
+    assert_eq!(token.expiry_timestamp_ms, token.issue_timestamp_ms + 3_600_000);
     let (mut delegate, code) = log_in_by_token(&gateway, &token.token_id, &token.hmac).await;
     assert_eq!(code, 0);
     assert_eq!(delegate.call(3, ask.clone()).await.error_code, 64, "a token makes no tokens");
@@ -59,7 +59,8 @@ async fn a_delegation_token_lets_others_in_as_its_owner_until_it_expires() {
     assert_eq!(bob.call(3, all).await.tokens.len(), 0);
     let of_alice = ask.with_owner_principal_type(Some("User".into())).with_owner_principal_name(Some("alice".into()));
     assert_eq!(bob.call(3, of_alice).await.error_code, 65);
-    let renew = RenewDelegationTokenRequest::default().with_hmac(token.hmac.clone()).with_renew_period_ms(1_000);
+    let renew =
+        RenewDelegationTokenRequest::default().with_hmac(token.hmac.clone()).with_renew_period_ms(LONG_WAIT_MS.into());
     assert_eq!(bob.call(2, renew.clone()).await.error_code, 63);
     assert!(alice.call(2, renew).await.expiry_timestamp_ms < token.expiry_timestamp_ms);
     let expire = ExpireDelegationTokenRequest::default().with_hmac(token.hmac.clone()).with_expiry_time_period_ms(-1);

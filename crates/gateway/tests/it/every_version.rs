@@ -1,7 +1,12 @@
 //! Every advertised API at every version: a valid answer, and a retriable error in the request's
 //! own version while Postgres is away (B024, B038).
 
-use gateway::api::{APIS, Api};
+use std::time::Duration;
+
+use gateway::{
+    api::{APIS, Api},
+    config::Config,
+};
 use kafka_protocol::messages::ApiKey;
 use local_postgres::StopMode;
 use testkit::{Client, TestDatabase, TestGateway};
@@ -92,11 +97,10 @@ async fn what_is_decoded_and_not_in_the_list_closes_the_connection() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn errors_have_the_shape_of_the_requests_version() {
-    let gateway = TestGateway::start_on(TestDatabase::on_private_server().await, |_| {}).await;
+    let uncached = |config: &mut Config| config.store.catalog_ttl = Duration::ZERO;
+    let gateway = TestGateway::start_on(TestDatabase::on_private_server().await, uncached).await;
     gateway.client().await.call(12, samples::metadata(SUBJECT.topic)).await;
     gateway.database().server().stop(StopMode::Immediate).unwrap();
-    // What was seen of topics is believed for a second.
-    tokio::time::sleep(std::time::Duration::from_millis(1_100)).await;
 
     everything_is_retriable(&gateway).await;
     let failing = APIS.iter().filter(|api| Sample::of(api.key).while_away == WhileAway::TryAgain);

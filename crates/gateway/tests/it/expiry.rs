@@ -1,7 +1,5 @@
 //! What of a group ends by itself, and when (KIP-211). Time passes by moving what is stored into the past.
 
-use std::time::{Duration, Instant};
-
 use bytes::Bytes;
 use gateway::config::Config;
 use kafka_protocol::messages::{
@@ -9,14 +7,12 @@ use kafka_protocol::messages::{
     OffsetFetchRequest, delete_topics_request::DeleteTopicState, leave_group_request::MemberIdentity,
     offset_fetch_request::OffsetFetchRequestGroup,
 };
-use testkit::{Client, TestGateway};
+use testkit::{Client, TestGateway, Wait};
 
 use crate::{
     group_requests::{commit, committed, fetched, group, heartbeat, join, sync, with_topic},
     samples::{metadata, topic_name},
 };
-
-const PATIENCE: Duration = Duration::from_secs(120);
 
 fn an_hour(config: &mut Config) {
     config.server.groups.group_initial_rebalance_delay_ms = 0;
@@ -70,7 +66,7 @@ const TWO_HOURS_AGO: &str = "
 
 /// Ids and states; waits for the groups to be loaded.
 async fn list(client: &mut Client) -> Vec<(String, String)> {
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     loop {
         let listed = client.call(5, ListGroupsRequest::default()).await;
         if listed.error_code == 0 {
@@ -79,8 +75,8 @@ async fn list(client: &mut Client) -> Vec<(String, String)> {
             };
             return listed.groups.iter().map(entry).collect();
         }
-        assert!(listed.error_code == 14 && Instant::now() < deadline, "{listed:?}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        assert_eq!(listed.error_code, 14, "{listed:?}");
+        wait.pause(format!("{listed:?}")).await;
     }
 }
 
@@ -116,15 +112,14 @@ async fn offsets_end_with_their_retention_and_groups_with_their_offsets() {
     let gateway = TestGateway::start_on(database, an_hour).await;
     let mut client = gateway.client().await;
     let left = [("left now", "Empty"), ("live", "Stable"), ("long", "Empty"), ("opaque", "Stable"), ("young", "Empty")];
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     loop {
         let listed = list(&mut client).await;
         if listed.len() <= left.len() {
             assert!(listed.iter().map(|(id, state)| (id.as_str(), state.as_str())).eq(left), "{listed:?}");
             break;
         }
-        assert!(Instant::now() < deadline, "{listed:?}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        wait.pause(format!("{listed:?}")).await;
     }
     for (group_id, _) in left {
         assert_eq!(fetched(&mut client, 8, group_id, "orders").await, (0, 1, "note".to_owned()), "{group_id}");
@@ -170,11 +165,10 @@ async fn members_keep_the_offsets_of_the_topics_that_they_read() {
         UPDATE metadata_queue_consumer_offset SET kafka_committed_at = kafka_committed_at - interval '2 hours';
         COMMIT";
     sqlx::raw_sql(two_hours_ago).execute(&mut gateway.database().connection().await).await.unwrap();
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     for group_id in ["live", "strange"] {
         while fetched(&mut client, 8, group_id, "other").await.1 != -1 {
-            assert!(Instant::now() < deadline, "{group_id}");
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            wait.pause(group_id).await;
         }
     }
     // One statement looks at all of them.

@@ -6,10 +6,9 @@ use std::{
         Arc, Mutex,
         atomic::{AtomicBool, Ordering},
     },
-    time::{Duration, Instant},
+    time::Duration,
 };
 
-use gateway::config::Config;
 use rdkafka::{
     ClientConfig, ClientContext, Message, Offset, TopicPartitionList,
     config::RDKafkaLogLevel,
@@ -18,9 +17,9 @@ use rdkafka::{
     producer::{FutureProducer, FutureRecord},
     types::RDKafkaErrorCode,
 };
-use testkit::TestGateway;
+use testkit::{PATIENCE, TestGateway, Wait};
 
-use crate::two_gateways::{PATIENCE, Second, any_port, create, tells_of};
+use crate::two_gateways::{Second, create, reserved_address, tells_of};
 
 /// Keeps what librdkafka says of positions.
 #[derive(Default)]
@@ -94,15 +93,14 @@ async fn read(consumer: &StreamConsumer<Context>, seen: &Logs) {
 
 /// What is written from now on is read, in every partition.
 async fn goes_on(what: &str, written: &Logs, seen: &Logs) {
-    let (mut deadline, mut last) = (Instant::now() + PATIENCE, 0);
+    let (mut wait, mut last) = (Wait::start(), 0);
     let wanted = written.lock().unwrap().values().map(Vec::len).max().unwrap_or(0) + 10;
     while shortest(seen) < wanted {
         // Slow is not stuck.
         if shortest(seen) > last {
-            (deadline, last) = (Instant::now() + PATIENCE, shortest(seen));
+            (wait, last) = (Wait::start(), shortest(seen));
         }
-        assert!(Instant::now() < deadline, "{what}: {} of {wanted} records", shortest(seen));
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        wait.pause(format!("{what}: {} of {wanted} records", shortest(seen))).await;
     }
 }
 
@@ -126,12 +124,11 @@ fn clients(bootstrap_servers: &str) -> (FutureProducer, StreamConsumer<Context>,
 
 #[tokio::test(flavor = "multi_thread")]
 async fn librdkafka_goes_on_when_a_gateway_dies_comes_back_and_leaves() {
-    let lease = |config: &mut Config| config.server.groups.coordinator_lease_ms = 3_000;
-    let first = TestGateway::start_with(lease).await;
+    let first = TestGateway::start().await;
     let mut one = first.client().await;
     create(&mut one, "t", PARTITIONS).await;
-    let second = Second::start(&first, any_port(), lease).await;
-    let address = second.address();
+    let address = reserved_address();
+    let second = Second::start(&first, address, |_| {}).await;
     let both = tells_of(&mut one, "t", &[1, 2]).await;
     assert!(both.leaders.contains(&1) && both.leaders.contains(&2), "{both:?}");
 
@@ -143,7 +140,7 @@ async fn librdkafka_goes_on_when_a_gateway_dies_comes_back_and_leaves() {
         let alone = tells_of(&mut one, "t", &[1]).await;
         assert!(alone.epoch > both.epoch && alone.leaders.iter().all(|leader| *leader == 1), "{alone:?}");
         goes_on("without the killed one", &written, &seen).await;
-        let second = Second::start(&first, address, lease).await;
+        let second = Second::start(&first, address, |_| {}).await;
         let again = tells_of(&mut one, "t", &[1, 2]).await;
         assert!(again.epoch > alone.epoch, "{again:?}");
         assert_eq!(again.leaders, both.leaders);
@@ -158,10 +155,9 @@ async fn librdkafka_goes_on_when_a_gateway_dies_comes_back_and_leaves() {
         let all = async {
             tokio::join!(write_until(&stop, &producer, &written), changes);
             let total: usize = written.lock().unwrap().values().map(Vec::len).sum();
-            let deadline = Instant::now() + PATIENCE;
+            let wait = Wait::start();
             while seen.lock().unwrap().values().map(Vec::len).sum::<usize>() < total {
-                assert!(Instant::now() < deadline, "not all of {total} records");
-                tokio::time::sleep(Duration::from_millis(20)).await;
+                wait.pause(format!("not all of {total} records")).await;
             }
         };
         tokio::select! { () = all => {}, () = read(&consumer, &seen) => {} }

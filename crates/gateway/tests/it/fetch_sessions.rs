@@ -6,7 +6,7 @@ use kafka_protocol::messages::{
     FetchRequest, FetchResponse,
     fetch_request::{FetchPartition, FetchTopic, ForgottenTopic},
 };
-use testkit::{Client, TestGateway};
+use testkit::{Client, LONG_WAIT_MS, TestGateway};
 use uuid::Uuid;
 
 use crate::{
@@ -103,18 +103,18 @@ async fn an_incremental_fetch_tells_what_has_changed() {
     assert!(start.elapsed() >= Duration::from_millis(100), "it has waited");
 
     append(&gateway, "t", 1).await;
-    let found = reader.ask(&[], &[], 30_000).await;
+    let found = reader.ask(&[], &[], LONG_WAIT_MS).await;
     let [(1, 0, 1, bytes)] = found[..] else { panic!("{found:?}") };
     assert!(bytes > 0);
     // Who does not say that it is further is told the same again.
-    assert_eq!(reader.ask(&[], &[], 30_000).await, found);
+    assert_eq!(reader.ask(&[], &[], LONG_WAIT_MS).await, found);
     assert_eq!(reader.ask(&[(1, 1)], &[], 0).await, NOTHING);
 
     // A record that comes between two requests is there for the second.
     append(&gateway, "t", 2).await;
-    assert_eq!(reader.ask(&[], &[], 30_000).await, [(2, 0, 1, bytes)]);
+    assert_eq!(reader.ask(&[], &[], LONG_WAIT_MS).await, [(2, 0, 1, bytes)]);
     // Back to the start.
-    assert_eq!(reader.ask(&[(2, 1), (1, 0)], &[], 30_000).await, found);
+    assert_eq!(reader.ask(&[(2, 1), (1, 0)], &[], LONG_WAIT_MS).await, found);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -127,7 +127,7 @@ async fn forgotten_partitions_are_not_read_and_new_ones_are_told() {
     assert_eq!(reader.ask(&[(2, 0)], &[], 0).await, [(2, 0, 0, 0)]);
     let [(1, 0, 1, 1..)] = reader.ask(&[(1, 0)], &[0], 0).await[..] else { panic!("1 is read again") };
     // Without a partition there is no session.
-    assert_eq!(reader.ask(&[], &[1, 2], 30_000).await, NOTHING);
+    assert_eq!(reader.ask(&[], &[1, 2], LONG_WAIT_MS).await, NOTHING);
     assert_eq!(reader.session_id, 0);
 }
 

@@ -1,7 +1,5 @@
 //! Many groups at the tail of one topic.
 
-use std::time::{Duration, Instant};
-
 use futures::future::join_all;
 use gateway::config::Config;
 use rdkafka::{
@@ -10,10 +8,9 @@ use rdkafka::{
     producer::{FutureProducer, FutureRecord},
 };
 use sqlx::PgConnection;
-use testkit::{TestDatabase, TestGateway};
+use testkit::{PATIENCE, TestDatabase, TestGateway, wait_for_sql};
 use tokio::time::timeout;
 
-const PATIENCE: Duration = Duration::from_secs(120);
 const PARTITIONS: usize = 2;
 /// Of each partition.
 const RECORDS: i64 = 30;
@@ -121,12 +118,8 @@ fn commit(consumer: &StreamConsumer) {
 
 /// Once all other sessions are gone: each hands its numbers in when it ends.
 async fn work(connection: &mut PgConnection) -> Work {
-    let others = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()";
-    let deadline = Instant::now() + PATIENCE;
-    while sqlx::query_scalar::<_, i64>(others).fetch_one(&mut *connection).await.unwrap() > 0 {
-        assert!(Instant::now() < deadline, "sessions stay");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    let others = "FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()";
+    wait_for_sql(connection, &format!("count(*) = 0 {others}")).await;
     let sql = "SELECT xact_commit + xact_rollback, (SELECT sum(idx_tup_fetch)::bigint FROM pg_stat_user_tables \
           JOIN pg_inherits ON inhrelid = relid WHERE inhparent = 'queue.metadata_queue_message'::regclass) \
         FROM pg_stat_database WHERE datname = current_database()";

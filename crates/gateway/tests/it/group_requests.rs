@@ -13,7 +13,7 @@ use kafka_protocol::{
     },
     protocol::StrBytes,
 };
-use testkit::{Client, TestGateway};
+use testkit::{Client, LONG_WAIT_MS, TestGateway};
 
 use crate::samples::{batch, metadata, produce, topic_name};
 
@@ -37,8 +37,8 @@ pub(crate) fn join(group_id: &str, member_id: &str) -> JoinGroupRequest {
     let protocol = JoinGroupRequestProtocol::default().with_name(text("range")).with_metadata(subscription);
     JoinGroupRequest::default()
         .with_group_id(group(group_id))
-        .with_session_timeout_ms(10_000)
-        .with_rebalance_timeout_ms(10_000)
+        .with_session_timeout_ms(LONG_WAIT_MS)
+        .with_rebalance_timeout_ms(LONG_WAIT_MS)
         .with_member_id(text(member_id))
         .with_protocol_type(text("consumer"))
         .with_protocols(vec![protocol])

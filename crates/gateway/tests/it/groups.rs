@@ -1,6 +1,6 @@
 //! Consumer groups over the socket: every step at every version, and what survives.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use kafka_protocol::messages::{
     DeleteGroupsRequest, DeleteTopicsRequest, DescribeGroupsRequest, JoinGroupResponse, LeaveGroupRequest,
@@ -11,12 +11,14 @@ use kafka_protocol::messages::{
     offset_fetch_request::OffsetFetchRequestGroup,
 };
 use local_postgres::StopMode;
-use testkit::{TestDatabase, TestGateway};
+use testkit::{LONG_WAIT, TestDatabase, TestGateway, Wait, wait_for_lock_waiters, wait_for_sql, wait_until};
+use tokio::time::sleep;
 
 use crate::{
     group_requests::{
         ASSIGNMENT, commit, committed, fast, fetched, group, heartbeat, join, joined, sync, text, with_topic,
     },
+    metrics,
     samples::{fetch, metadata, topic_name},
 };
 
@@ -90,11 +92,7 @@ async fn two_members_rebalance_and_the_second_waits_for_the_first() {
     let asked = two.call(9, join("g", "")).await;
     let waiting = two.send(9, join("g", &asked.member_id)).await;
     // The first learns of it by its heartbeat.
-    let deadline = Instant::now() + Duration::from_secs(5);
-    while one.call(4, heartbeat("g", 1, &first.member_id)).await.error_code != 27 {
-        assert!(Instant::now() < deadline);
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
+    wait_until("the rebalance", async || one.call(4, heartbeat("g", 1, &first.member_id)).await.error_code == 27).await;
     let rejoined = one.call(9, join("g", &first.member_id)).await;
     let second = two.receive(waiting).await;
     assert_eq!((rejoined.generation_id, second.generation_id), (2, 2));
@@ -136,13 +134,9 @@ async fn a_client_that_hangs_up_while_it_waits_is_forgotten() {
     let first = joined(&mut one, 0, "g").await;
     assert_eq!(one.call(0, sync(0, "g", &first)).await.error_code, 0);
     drop(two.send(0, join("g", "")).await);
-    let deadline = Instant::now() + Duration::from_secs(5);
-    while one.call(0, heartbeat("g", 1, &first.member_id)).await.error_code != 27 {
-        assert!(Instant::now() < deadline);
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
+    wait_until("the rebalance", async || one.call(0, heartbeat("g", 1, &first.member_id)).await.error_code == 27).await;
     drop(two);
-    tokio::time::sleep(Duration::from_millis(200)).await;
+    metrics::until(gateway.http_address(), |found| found[r#"kafka_connections{software="unknown"}"#] == 1.0).await;
     let rejoined = one.call(0, join("g", &first.member_id)).await;
     assert_eq!((rejoined.error_code, rejoined.members.len()), (0, 1));
 }
@@ -213,7 +207,7 @@ async fn while_another_process_has_the_slots_nobody_hears_no_offset() {
         version: None,
     };
     let store = store::Store::connect(database.config()).unwrap();
-    let lease = Duration::from_secs(3);
+    let lease = Duration::from_millis(gateway::config::Config::defaults().server.groups.coordinator_lease_ms);
     store.cluster.heartbeat_node(&node, lease).await.unwrap();
     store.cluster.keep_slots(node.instance, lease).await.unwrap();
     // A gateway is registered for longer than it has its slots, however slow this machine is.
@@ -227,10 +221,10 @@ async fn while_another_process_has_the_slots_nobody_hears_no_offset() {
         }
     });
 
-    let gateway = TestGateway::start_on(database, |config| config.server.groups.coordinator_lease_ms = 3_000).await;
+    let gateway = TestGateway::start_on(database, |_| {}).await;
     let mut client = gateway.client().await;
-    renewals.abort();
-    let deadline = Instant::now() + Duration::from_secs(20);
+
+    let wait = Wait::start();
     let mut members_stayed = false;
     loop {
         for version in [1, 7, 9] {
@@ -247,8 +241,10 @@ async fn while_another_process_has_the_slots_nobody_hears_no_offset() {
         let synced = client.call(5, sync(5, "g", &JoinGroupResponse::default())).await;
         assert!([27, 25].contains(&synced.error_code), "{synced:?}");
         members_stayed |= beat.error_code == 0 && synced.error_code == 27;
-        assert!(Instant::now() < deadline);
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        if members_stayed {
+            renewals.abort();
+        }
+        wait.pause("the slots").await;
     }
     assert!(members_stayed);
 }
@@ -352,8 +348,8 @@ async fn a_topic_made_anew_has_no_old_commits() {
 async fn postgres_goes_away_and_nobody_loses_membership() {
     let gateway = TestGateway::start_on(TestDatabase::on_private_server().await, fast).await;
     let (mut one, mut two) = (with_topic(&gateway).await, gateway.client().await);
-    // The member sends no heartbeat while PostgreSQL stops and two requests fail, which is slow on a busy machine.
-    let first = one.call(3, join("g", "").with_session_timeout_ms(60_000)).await;
+
+    let first = one.call(3, join("g", "")).await;
     assert_eq!(one.call(5, sync(5, "g", &first)).await.error_code, 0);
     gateway.database().server().stop(StopMode::Immediate).unwrap();
 
@@ -363,16 +359,16 @@ async fn postgres_goes_away_and_nobody_loses_membership() {
     assert_eq!(fetched(&mut one, 9, "g", "orders").await.0, 14);
     assert_eq!(one.call(4, heartbeat("g", 1, &first.member_id)).await.error_code, 0);
     let waiting = two.send(9, join("other", "").with_group_instance_id(Some(text("static")))).await;
-    tokio::time::sleep(Duration::from_millis(500)).await;
+    let describe = DescribeGroupsRequest::default().with_groups(vec![group("other")]);
+    wait_until("the join", async || one.call(5, describe.clone()).await.groups[0].members.len() == 1).await;
     gateway.database().server().restart().unwrap();
 
     let joined = two.receive(waiting).await;
     assert_eq!((joined.error_code, joined.generation_id), (0, 1), "{joined:?}");
-    let deadline = Instant::now() + Duration::from_secs(20);
+    let wait = Wait::start();
     while committed(&one.call(9, request.clone()).await) != 0 {
         assert_eq!(one.call(4, heartbeat("g", 1, &first.member_id)).await.error_code, 0);
-        assert!(Instant::now() < deadline);
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        wait.pause("the commit").await;
     }
 }
 
@@ -384,17 +380,7 @@ async fn members_lease_their_partitions_and_are_registered() {
     let mut connection = gateway.database().connection().await;
     let member = joined(&mut client, 9, "g").await;
     assert_eq!(client.call(5, sync(5, "g", &member)).await.error_code, 0);
-    let mut wait = async |sql: &'static str, count: i64| {
-        let deadline = Instant::now() + Duration::from_secs(10);
-        loop {
-            let found: i64 = sqlx::query_scalar(sql).fetch_one(&mut connection).await.unwrap();
-            if found == count {
-                return;
-            }
-            assert!(Instant::now() < deadline, "{found} instead of {count}: {sql}");
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-    };
+    let mut wait = async |sql: &str, count: i64| wait_for_sql(&mut connection, &format!("({sql}) = {count}")).await;
     let leased = "SELECT count(*) FROM queue.metadata_queue_kafka_partition_lease \
         WHERE consumer_group = 'g' AND lock_owner LIKE 'g:%' AND locked_until > now()";
     let from_the_answer_on: i64 =
@@ -413,15 +399,17 @@ async fn members_lease_their_partitions_and_are_registered() {
 /// A commit that waits for Postgres has the group to itself meanwhile.
 #[tokio::test(flavor = "multi_thread")]
 async fn members_stay_that_could_not_be_heard() {
+    const SESSION_MS: i32 = 6_000;
     let gateway = TestGateway::start_with(|config| {
         fast(config);
-        config.server.groups.group_min_session_timeout_ms = 1_000;
+        config.store.postgres.lock_timeout = LONG_WAIT;
     })
     .await;
     let mut client = with_topic(&gateway).await;
-    let member = client.call(3, join("g", "").with_session_timeout_ms(1_500)).await;
-    assert_eq!(client.call(3, sync(3, "g", &member)).await.error_code, 0);
     let mut sql = gateway.database().connection().await;
+    let member = client.call(3, join("g", "").with_session_timeout_ms(SESSION_MS)).await;
+    assert_eq!(client.call(3, sync(3, "g", &member)).await.error_code, 0);
+
     sqlx::raw_sql("BEGIN; LOCK TABLE queue.metadata_queue_consumer_offset IN SHARE MODE")
         .execute(&mut sql)
         .await
@@ -432,10 +420,10 @@ async fn members_stay_that_could_not_be_heard() {
         .with_member_id(member.member_id.clone());
     let waiting = client.send(7, offset).await;
     let mut other = gateway.client().await;
-    // Whoever looks for members that are silent stands in line already.
-    tokio::time::sleep(Duration::from_secs(2)).await;
+    wait_for_lock_waiters(&mut sql, 1).await;
+    // The session ends by the gateway's clock, and the group's timer then waits behind the commit.
+    sleep(Duration::from_millis(SESSION_MS as u64 + 100)).await;
     let beat = other.send(4, heartbeat("g", generation, &member.member_id)).await;
-    tokio::time::sleep(Duration::from_secs(1)).await;
     sqlx::raw_sql("ROLLBACK").execute(&mut sql).await.unwrap();
     assert_eq!(committed(&client.receive(waiting).await), 0);
     assert_eq!(other.receive(beat).await.error_code, 0);

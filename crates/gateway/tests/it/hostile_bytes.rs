@@ -1,11 +1,9 @@
 //! Bytes that no client sends: that connection closes, and others do not notice (storage.md Invariant 8). What they cost in
 //! memory is tested with a process of its own (`memory.rs` of the crate `cli`).
 
-use std::time::Duration;
-
+use futures::FutureExt;
 use kafka_protocol::messages::ApiVersionsRequest;
 use testkit::{Client, TestGateway, frame};
-use tokio::time::timeout;
 
 use crate::samples::{batch, metadata, produce};
 
@@ -85,8 +83,10 @@ async fn announced_bytes_hold_nobody_up() {
     let mut client = gateway.client().await;
     client.call(12, metadata("t")).await;
     let large = vec![0; 900_000];
-    let stored = timeout(Duration::from_secs(10), client.call(9, produce("t", -1, batch(&large)))).await.unwrap();
+    let stored = client.call(9, produce("t", -1, batch(&large))).await;
     assert_eq!(stored.responses[0].partition_responses[0].error_code, 0);
+    let is_open = |client: &mut Client| client.receive_frame().now_or_never().is_none();
+    assert!(announced.iter_mut().all(is_open), "the request had to wait until other connections were closed");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -7,11 +7,8 @@ use gateway::config::{Authorizer, SecurityProtocol};
 use local_postgres::StopMode;
 use serde_json::{Value, json};
 use store::Acl;
-use testkit::{TestDatabase, TestGateway};
-use tokio::{
-    net::TcpStream,
-    time::{Duration, Instant},
-};
+use testkit::{TestDatabase, TestGateway, Wait};
+use tokio::net::TcpStream;
 
 use crate::{
     group_requests::{commit, committed},
@@ -114,9 +111,9 @@ async fn who_asks_says_who_he_is_and_does_what_he_may() {
     }
     assert_eq!(status("GET /metrics", "Authorization: Bearer a.b.c\r\n".to_owned()).await, 401);
     // The gateway looks for new ACLs every second.
-    let deadline = Instant::now() + Duration::from_secs(30);
+    let wait = Wait::start();
     while status("GET /metrics", basic("watcher", "watcher")).await != 200 {
-        assert!(Instant::now() < deadline, "the ACL does not count");
+        wait.check("the ACL does not count");
     }
     let unregister = format!("DELETE {CONSUMERS}?consumerGroup=g&topicName=nowhere");
     assert_eq!(status(&unregister, basic("watcher", "watcher")).await, 403);

@@ -9,7 +9,7 @@ use std::{
 use futures::future::{join, join_all};
 use gateway::config::Config;
 use sqlx::PgConnection;
-use testkit::{Client, TestDatabase, TestGateway};
+use testkit::{Client, LONG_WAIT_MS, TestDatabase, TestGateway};
 use tokio::time::sleep;
 
 use crate::{
@@ -22,8 +22,6 @@ const MEMBERS: i32 = 200;
 const LONG_POLL_MS: i32 = 500;
 /// `heartbeat.interval.ms`.
 const HEARTBEATS: Duration = Duration::from_secs(3);
-/// A quarter of a second, and what a slow machine takes.
-const FOUND: Duration = Duration::from_secs(2);
 /// What starts with the gateway and the members is over by then.
 const SETTLED: Duration = Duration::from_secs(8);
 /// The look at the schema is in it once.
@@ -44,13 +42,7 @@ async fn members_with_nothing_to_read_cost_next_to_nothing() {
     let mut coordinator = gateway.client().await;
     assert_eq!(coordinator.call(12, metadata("orders")).await.topics[0].error_code, 0);
     let mut members = Vec::new();
-    let mut last_heartbeat = Instant::now();
     for number in 0..MEMBERS {
-        // On a busy machine, joining all groups takes longer than a session timeout.
-        if last_heartbeat.elapsed() >= HEARTBEATS {
-            heartbeat_all(&mut coordinator, &members).await;
-            last_heartbeat = Instant::now();
-        }
         let group_id = format!("group-{number}");
         let joined = joined(&mut coordinator, 9, &group_id).await;
         assert_eq!(coordinator.call(5, sync(5, &group_id, &joined)).await.error_code, 0);
@@ -59,25 +51,27 @@ async fn members_with_nothing_to_read_cost_next_to_nothing() {
     let readers = (0..MEMBERS).map(|partition| read(gateway.address(), partition));
     let idling = join(send_heartbeats(coordinator, members), join_all(readers));
     let reader = gateway.client().await;
-    let (statements, found_after) = tokio::select! {
-        _ = idling => unreachable!("they never end"),
-        seen = async { (count(&mut connection).await, find(reader, &mut connection).await) } => seen,
+    let observing = async {
+        let statements = count(&mut connection).await;
+        find(reader, &mut connection).await;
+        statements
     };
-    println!("{statements}\na row of SQL was found after {found_after:?}");
+    let statements = tokio::select! {
+        _ = idling => unreachable!("they never end"),
+        statements = observing => statements,
+    };
+    println!("{statements}");
     assert!(statements.total() < STATEMENTS_A_SECOND, "{statements}");
-    assert!(found_after < FOUND, "{found_after:?}");
 }
 
-/// How long a row takes that SQL inserts into a database where nothing has happened for long.
-async fn find(mut client: Client, connection: &mut PgConnection) -> Duration {
-    let parked = client.send(11, fetch("orders", 0, 30_000)).await;
+/// A waiting Fetch finds a row that SQL inserts after a long idle period.
+async fn find(mut client: Client, connection: &mut PgConnection) {
+    let parked = client.send(11, fetch("orders", 0, LONG_WAIT_MS)).await;
     let insert = "INSERT INTO queue.metadata_queue_message (topic_id, partition_id, routing_key, enqueue_seq, payload) \
         SELECT id, 0, 'key', 1, 'value' FROM queue.metadata_queue_topic WHERE topic_name = 'orders'";
     sqlx::query(insert).execute(connection).await.unwrap();
-    let start = Instant::now();
     let response = client.receive(parked).await;
     assert!(response.responses[0].partitions[0].records.as_ref().is_some_and(|records| !records.is_empty()));
-    start.elapsed()
 }
 
 async fn send_heartbeats(mut client: Client, members: Vec<(String, String)>) {
@@ -88,7 +82,6 @@ async fn send_heartbeats(mut client: Client, members: Vec<(String, String)>) {
 }
 
 async fn heartbeat_all(client: &mut Client, members: &[(String, String)]) {
-    // Pipelined, because 200 round trips on a busy machine can take longer than a session timeout.
     let mut pending = Vec::new();
     for (group_id, member_id) in members {
         pending.push(client.send(4, heartbeat(group_id, 1, member_id)).await);

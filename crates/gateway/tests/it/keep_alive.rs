@@ -1,13 +1,8 @@
 //! Keep-alive of accepted sockets, as Linux tells of it.
 
-use std::{
-    fs,
-    net::SocketAddr,
-    time::{Duration, Instant},
-};
+use std::{fs, net::SocketAddr, time::Duration};
 
-use testkit::{Client, TestGateway};
-use tokio::time::sleep;
+use testkit::{Client, TestGateway, Wait};
 
 /// A connection's address as in /proc/net/tcp.
 fn hexadecimal(address: SocketAddr) -> String {
@@ -31,13 +26,12 @@ fn until_keep_alive(gateway: SocketAddr, client: &Client) -> Option<Duration> {
 async fn the_system_looks_after_accepted_sockets() {
     let gateway = TestGateway::start().await;
     let client = gateway.client().await;
-    let deadline = Instant::now() + Duration::from_secs(10);
+    let wait = Wait::start();
     let until = loop {
         // The client may be connected before the gateway has accepted it.
         match until_keep_alive(gateway.address(), &client) {
             Some(until) => break until,
-            None if Instant::now() > deadline => panic!("no keep-alive"),
-            None => sleep(Duration::from_millis(20)).await,
+            None => wait.pause("no keep-alive").await,
         }
     };
     assert!(until <= Duration::from_secs(60), "{until:?}");

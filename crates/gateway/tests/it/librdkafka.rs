@@ -1,9 +1,6 @@
 //! librdkafka as applications use it. Other clients are in `compat-tests`.
 
-use std::{
-    sync::Mutex,
-    time::{Duration, Instant},
-};
+use std::{sync::Mutex, time::Duration};
 
 use rdkafka::{
     ClientConfig, Message, Offset, TopicPartitionList,
@@ -15,9 +12,7 @@ use rdkafka::{
     producer::{BaseRecord, DefaultProducerContext, FutureProducer, FutureRecord, Producer, ThreadedProducer},
     types::RDKafkaErrorCode,
 };
-use testkit::TestGateway;
-
-const PATIENCE: Duration = Duration::from_secs(20);
+use testkit::{PATIENCE, TestGateway, Wait, wait_until};
 
 fn config(gateway: &TestGateway) -> ClientConfig {
     let mut config = ClientConfig::new();
@@ -41,10 +36,10 @@ fn read_all(gateway: &TestGateway, topic: &str) -> Vec<Record> {
     let mut assignment = TopicPartitionList::new();
     assignment.add_partition_offset(topic, 0, Offset::Beginning).unwrap();
     consumer.assign(&assignment).unwrap();
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     let mut records = Vec::new();
     while (records.len() as i64) < end {
-        assert!(Instant::now() < deadline, "{} of {end} records", records.len());
+        wait.check(format!("{} of {end} records", records.len()));
         if let Some(message) = consumer.poll(Duration::from_millis(100)) {
             let message = message.unwrap();
             let headers = message.headers().map_or(0, Headers::count);
@@ -95,7 +90,8 @@ async fn every_codec_and_an_idempotent_producer() {
 #[tokio::test(flavor = "multi_thread")]
 async fn twenty_topics_that_do_not_exist() {
     let gateway = TestGateway::start().await;
-    let producer: FutureProducer = config(&gateway).set("message.timeout.ms", "10000").create().unwrap();
+    let producer: FutureProducer =
+        config(&gateway).set("message.timeout.ms", PATIENCE.as_millis().to_string()).create().unwrap();
     let names: Vec<String> = (0..20).map(|n| format!("new-{n}")).collect();
     let sends = names.iter().rev().map(|name| {
         let record = FutureRecord::to(name).key("k").payload("v");
@@ -133,9 +129,10 @@ async fn topics_are_administrated() {
     assert_eq!(admin.delete_topics(&["made"], &options).await.unwrap(), [Ok("made".to_owned())]);
     let consumer: BaseConsumer = config(&gateway).create().unwrap();
     let mut metadata = consumer.fetch_metadata(None, PATIENCE).unwrap();
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     // librdkafka gives a bootstrap connection its broker's id only after the first answer.
-    while metadata.orig_broker_id() < 0 && Instant::now() < deadline {
+    while metadata.orig_broker_id() < 0 {
+        wait.check("the broker ID");
         metadata = consumer.fetch_metadata(None, PATIENCE).unwrap();
     }
     assert!(metadata.topics().is_empty());
@@ -155,14 +152,6 @@ fn partitions_of(consumer: &StreamConsumer) -> usize {
     consumer.assignment().unwrap().count()
 }
 
-async fn until(what: &str, done: impl Fn() -> bool) {
-    let deadline = Instant::now() + 2 * PATIENCE;
-    while !done() {
-        assert!(Instant::now() < deadline, "{what}");
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
-}
-
 /// A consumer of "shared" whose group has the name of its strategy.
 fn member(gateway: &TestGateway, strategy: &str) -> StreamConsumer {
     let consumer: StreamConsumer = config(gateway)
@@ -172,7 +161,7 @@ fn member(gateway: &TestGateway, strategy: &str) -> StreamConsumer {
         .set("enable.auto.offset.store", "false")
         .set("auto.commit.interval.ms", "200")
         .set("heartbeat.interval.ms", "500")
-        .set("session.timeout.ms", "6000")
+        .set("session.timeout.ms", "300000")
         .create()
         .unwrap();
     consumer.subscribe(&["shared"]).unwrap();
@@ -197,17 +186,18 @@ async fn groups_balance_and_rebalance() {
             }
         }
     };
-    for strategy in ["range", "cooperative-sticky"] {
+    // Each round appends six records to each partition.
+    for (strategy, end) in [("range", 6), ("cooperative-sticky", 12)] {
         let member = || member(&gateway, strategy);
         let seen = Mutex::new(Vec::new());
         let (one, two) = (member(), member());
         {
             let reading = async { tokio::join!(consume(&one, &seen), consume(&two, &seen)) };
             let watching = async {
-                until("two each", || partitions_of(&one) == 2 && partitions_of(&two) == 2).await;
+                wait_until("two each", async || partitions_of(&one) == 2 && partitions_of(&two) == 2).await;
                 send(5).await;
-                let total = if strategy == "range" { 20 } else { 40 };
-                until("all records", || seen.lock().unwrap().len() >= total).await;
+                let total = 4 * (end as usize - 1);
+                wait_until("all records", async || seen.lock().unwrap().len() >= total).await;
             };
             tokio::select! { _ = reading => {}, () = watching => {} }
         }
@@ -215,7 +205,7 @@ async fn groups_balance_and_rebalance() {
         drop(two);
         {
             let reading = consume(&one, &seen);
-            tokio::select! { () = reading => {}, () = until("all four", || partitions_of(&one) == 4) => {} }
+            tokio::select! { () = reading => {}, () = wait_until("all four", async || partitions_of(&one) == 4) => {} }
         }
         one.commit_consumer_state(rdkafka::consumer::CommitMode::Sync).ok();
         drop(one);
@@ -224,13 +214,15 @@ async fn groups_balance_and_rebalance() {
         {
             let reading = consume(&three, &seen);
             let watching = async {
-                until("all four again", || partitions_of(&three) == 4).await;
-                tokio::time::sleep(Duration::from_millis(500)).await;
+                wait_until("all four again", async || partitions_of(&three) == 4).await;
+                send(1).await;
+                let has_last = |partition| seen.lock().unwrap().contains(&(partition, end - 1));
+                wait_until("the last records", async || (0..4).all(has_last)).await;
             };
             tokio::select! { () = reading => {}, () = watching => {} }
         }
         let seen = seen.into_inner().unwrap();
-        assert_eq!(seen.len(), before, "{strategy}: nothing is read twice");
+        assert_eq!(seen.len(), before + 4, "{strategy}: nothing is read twice");
         let unique: std::collections::BTreeSet<_> = seen.iter().collect();
         assert_eq!(unique.len(), seen.len(), "{strategy}");
     }
@@ -241,9 +233,10 @@ fn committed_values(gateway: &TestGateway, topic: &str, count: usize) -> Vec<Str
     let mut assignment = TopicPartitionList::new();
     assignment.add_partition_offset(topic, 0, Offset::Beginning).unwrap();
     consumer.assign(&assignment).unwrap();
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     let mut values = Vec::new();
-    while values.len() < count && Instant::now() < deadline {
+    while values.len() < count {
+        wait.check(format!("{values:?}"));
         if let Some(message) = consumer.poll(Duration::from_millis(100)) {
             values.push(String::from_utf8(message.unwrap().payload().unwrap().to_vec()).unwrap());
         }
@@ -251,10 +244,10 @@ fn committed_values(gateway: &TestGateway, topic: &str, count: usize) -> Vec<Str
     // Past the end of what was aborted last.
     let (_, end) = consumer.fetch_watermarks(topic, 0, PATIENCE).unwrap();
     let position = || consumer.position().unwrap().find_partition(topic, 0).unwrap().offset();
-    while position() != Offset::Offset(end) && Instant::now() < deadline {
+    while position() != Offset::Offset(end) {
+        wait.check("readers that wait for the end get there");
         assert!(consumer.poll(Duration::from_millis(100)).is_none_or(|m| m.is_err()), "more than {count} values");
     }
-    assert_eq!(position(), Offset::Offset(end), "readers that wait for the end get there");
     values
 }
 

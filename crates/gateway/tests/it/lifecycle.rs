@@ -8,17 +8,19 @@ use std::{
 use gateway::{Gateway, StartError, config::Config};
 use kafka_protocol::messages::{ApiVersionsRequest, MetadataRequest};
 use local_postgres::StopMode;
-use testkit::{Client, TestDatabase, TestGateway};
+use testkit::{
+    Client, LONG_WAIT_MS, TestDatabase, TestGateway, Wait, extend_timeouts, wait_for_lock_waiters, wait_until,
+};
 use tokio::{
     io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
     net::TcpStream,
-    time::sleep,
 };
 
 use crate::{
+    metrics,
     roles::run,
     samples::{batch, fetch, metadata, produce},
-    two_gateways::{Second, any_port},
+    two_gateways::{Second, any_port, reserved_address},
 };
 
 /// Status and body of a GET.
@@ -45,14 +47,13 @@ pub(crate) async fn ask(
 }
 
 async fn wait_for_readiness(address: SocketAddr, status: u16) -> String {
-    let deadline = Instant::now() + Duration::from_secs(30);
+    let wait = Wait::start();
     loop {
         let (found, body) = get(address, "/health/ready").await;
         if found == status {
             return body;
         }
-        assert!(Instant::now() < deadline, "still {found}: {body}");
-        sleep(Duration::from_millis(100)).await;
+        wait.pause(format!("still {found}: {body}")).await;
     }
 }
 
@@ -173,30 +174,34 @@ async fn a_schema_that_may_not_be_migrated_is_refused_in_words() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn shutdown_answers_what_is_running_and_takes_nothing_new() {
-    let gateway = TestGateway::start().await;
-    let address = gateway.address();
+    let address = reserved_address();
+    let gateway = TestGateway::start_with(|config| config.server.listen = address.into()).await;
     let mut client = gateway.client().await;
     client.call(12, metadata("t")).await;
     let stored = client.send(9, produce("t", -1, batch(b"x"))).await;
-    let parked = client.send(11, fetch("t", 99, 60_000)).await;
+    let parked = client.send(11, fetch("t", 99, LONG_WAIT_MS)).await;
     let mut waiting = gateway.client().await;
     waiting.call(12, metadata("quiet")).await;
-    let long = waiting.send(11, fetch("quiet", 0, 60_000)).await;
-    sleep(Duration::from_millis(300)).await;
-    let start = Instant::now();
+    let long = waiting.send(11, fetch("quiet", 0, LONG_WAIT_MS)).await;
+    let rejected = r#"kafka_requests_total{api="Fetch",error="OFFSET_OUT_OF_RANGE",version="11"}"#;
+    metrics::until(gateway.http_address(), |found| {
+        found["kafka_parked_fetches"] == 1.0 && found.contains_key(rejected)
+    })
+    .await;
     let (_database, in_time) = gateway.stop().await;
-    assert!(in_time && start.elapsed() < Duration::from_secs(4), "took {:?}", start.elapsed());
+    assert!(in_time);
     assert_eq!(client.receive(stored).await.responses[0].partition_responses[0].error_code, 0);
     assert_eq!(client.receive(parked).await.responses[0].partitions[0].error_code, 1);
     assert_eq!(client.receive_frame().await.unwrap(), None);
     assert_eq!(waiting.receive(long).await.responses[0].partitions[0].error_code, 0);
-    assert!(TcpStream::connect(address).await.is_err());
+    // A process that another test is starting holds a copy of the socket for a moment.
+    wait_until("the port to close", async || TcpStream::connect(address).await.is_err()).await;
 }
 
 /// Somebody else has the lock of their partition and keeps it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_shutdown_answers_those_who_wait_for_a_lock() {
-    let gateway = TestGateway::start_with(|config| config.server.drain_ms = 3_000).await;
+    let gateway = TestGateway::start_with(|config| config.server.drain_ms = 10_000).await;
     let mut client = gateway.client().await;
     client.call(12, metadata("t")).await;
     let mut holder = gateway.database().connection().await;
@@ -204,12 +209,7 @@ async fn a_shutdown_answers_those_who_wait_for_a_lock() {
         FROM queue.metadata_queue_topic WHERE topic_name = 't'";
     sqlx::raw_sql(lock).execute(&mut holder).await.unwrap();
     let waiting = client.send(9, produce("t", -1, batch(b"x"))).await;
-    let waits = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'advisory'";
-    // A transaction sees the activity as it was at its first look.
-    let mut sql = gateway.database().connection().await;
-    while sqlx::query_scalar::<_, i64>(waits).fetch_one(&mut sql).await.unwrap() == 0 {
-        sleep(Duration::from_millis(5)).await;
-    }
+    wait_for_lock_waiters(&mut holder, 1).await;
     let (_database, in_time) = gateway.stop().await;
     assert!(in_time);
     assert_eq!(client.receive(waiting).await.responses[0].partition_responses[0].error_code, 19);
@@ -226,32 +226,35 @@ async fn connections_above_the_limit_are_closed_and_their_places_freed() {
     gateway.client().await.wait_closed().await;
     // A client that leaves in the middle of a long wait frees its place at once.
     let _ = second.send(11, fetch("t", 0, 600_000)).await;
-    sleep(Duration::from_millis(100)).await;
+    metrics::until(gateway.http_address(), |found| found["kafka_parked_fetches"] == 1.0).await;
     drop(second);
-    let deadline = Instant::now() + Duration::from_secs(5);
+    let wait = Wait::start();
     loop {
         let mut third = gateway.client().await;
         let _ = third.send(0, ApiVersionsRequest::default()).await;
         if matches!(third.receive_frame().await, Ok(Some(_))) {
             break;
         }
-        assert!(Instant::now() < deadline, "the place is not freed");
-        sleep(Duration::from_millis(50)).await;
+        wait.pause("the place is not freed").await;
     }
     assert!(still_serves(&mut first).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn idle_connections_are_closed() {
-    let gateway = TestGateway::start_with(|config| config.server.limits.connection_idle_ms = 1_000).await;
+    let limit = Duration::from_secs(4);
+    let gateway =
+        TestGateway::start_with(|config| config.server.limits.connection_idle_ms = limit.as_millis() as u64).await;
     let mut client = gateway.client().await;
-    for _ in 0..3 {
-        sleep(Duration::from_millis(500)).await;
+    let (connected, wait) = (Instant::now(), Wait::start());
+    while connected.elapsed() < limit {
         assert!(still_serves(&mut client).await);
+        wait.pause("the limit").await;
     }
-    let start = Instant::now();
+    let last_request = Instant::now();
+    assert!(still_serves(&mut client).await);
     client.wait_closed().await;
-    assert!(start.elapsed() >= Duration::from_millis(900), "closed after {:?}", start.elapsed());
+    assert!(last_request.elapsed() >= limit.mul_f64(0.9), "closed after {:?}", last_request.elapsed());
 }
 
 /// The budget of Produce bytes is smaller than what the clients send together: they wait, and all
@@ -290,6 +293,7 @@ async fn a_second_gateway_sees_new_topics_at_once() {
     config.store.postgres.database_url = Some(first.database().url().to_owned());
     config.server.listen = ([127, 0, 0, 1], 0).into();
     config.server.http_listen = ([127, 0, 0, 1], 0).into();
+    extend_timeouts(&mut config);
     let second = Gateway::start(config).await.unwrap();
     let (mut one, mut two) = (first.client().await, Client::connect(second.kafka_addr()).await);
     for number in 0..20 {

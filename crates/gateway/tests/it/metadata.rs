@@ -1,12 +1,10 @@
 //! Metadata, and what must agree with it.
 
-use std::time::Duration;
-
 use kafka_protocol::messages::{
     DescribeClusterRequest, FindCoordinatorRequest, MetadataRequest, metadata_request::MetadataRequestTopic,
 };
 use sqlx::Executor;
-use testkit::TestGateway;
+use testkit::{TestGateway, wait_until};
 use uuid::Uuid;
 
 use crate::samples::{batch, metadata, produce, topic_name};
@@ -186,11 +184,10 @@ async fn a_topic_made_by_sql_appears_and_disappears_without_a_restart() {
     assert!(!response.topics[0].topic_id.is_nil());
 
     database.execute("UPDATE queue.metadata_queue_topic SET partition_count = 6").await.unwrap();
-    tokio::time::sleep(Duration::from_millis(1_200)).await;
-    assert_eq!(client.call(10, asked("by-sql")).await.topics[0].partitions.len(), 6);
+    wait_until("the new partition", async || client.call(10, asked("by-sql")).await.topics[0].partitions.len() == 6)
+        .await;
     database.execute("DELETE FROM queue.metadata_queue_topic").await.unwrap();
-    tokio::time::sleep(Duration::from_millis(1_200)).await;
-    assert_eq!(client.call(10, asked("by-sql")).await.topics[0].error_code, 3);
+    wait_until("the deletion", async || client.call(10, asked("by-sql")).await.topics[0].error_code == 3).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

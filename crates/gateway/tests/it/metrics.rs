@@ -1,26 +1,22 @@
 //! What the gateway tells Prometheus, and how far groups are.
 
-use std::{
-    collections::BTreeMap,
-    net::SocketAddr,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeMap, net::SocketAddr};
 
 use kafka_protocol::messages::{ApiVersionsRequest, ListGroupsRequest};
-use testkit::{Client, TestGateway};
+use testkit::{Client, LONG_WAIT_MS, TestGateway, Wait};
 
 use crate::{
     group_requests::{commit, committed},
     lifecycle::get,
     samples::{batch, fetch, metadata, produce},
-    two_gateways::{PATIENCE, Second, any_port, create},
+    two_gateways::{Second, any_port, create},
 };
 
 /// Each series with its labels, as it stands in the text.
-type Series = BTreeMap<String, f64>;
+pub(crate) type Series = BTreeMap<String, f64>;
 
 /// Strict: a metric is declared once and before its series, and no series comes twice.
-async fn scrape(address: SocketAddr) -> Series {
+pub(crate) async fn scrape(address: SocketAddr) -> Series {
     let (status, text) = get(address, "/metrics").await;
     assert_eq!(status, 200, "{text}");
     let mut types: BTreeMap<&str, &str> = BTreeMap::new();
@@ -44,16 +40,21 @@ async fn scrape(address: SocketAddr) -> Series {
     found
 }
 
+/// A scrape omits the values from PostgreSQL if the first reading is slow.
+async fn scrape_with_reading(address: SocketAddr) -> Series {
+    until(address, |found| found.get("pgqueue_gateway_reading_duration_seconds").is_some_and(|took| *took > 0.0)).await;
+    scrape(address).await
+}
+
 /// Scrapes until it is so.
 pub(crate) async fn until(address: SocketAddr, is_so: impl Fn(&Series) -> bool) {
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     loop {
         let found = scrape(address).await;
         if is_so(&found) {
             return;
         }
-        assert!(Instant::now() < deadline, "{found:#?}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        wait.pause(format!("{found:#?}")).await;
     }
 }
 
@@ -71,7 +72,7 @@ async fn what_clients_do_is_counted() {
     client.call(12, fetch("orders", 99, 0)).await;
     assert_eq!(committed(&client.call(9, commit("readers \"1\"", "orders", 1)).await), 0);
 
-    let found = scrape(gateway.http_address()).await;
+    let found = scrape_with_reading(gateway.http_address()).await;
     let group = r#"{consumergroup="readers \"1\"",topic="orders",partition="0"}"#;
     let expected = [
         ("pgqueue_gateway_ready", 1.0),
@@ -118,7 +119,7 @@ async fn what_goes_on_now_is_told() {
     let address = gateway.http_address();
     let mut client = gateway.client().await;
     client.call(12, metadata("orders")).await;
-    let parked = client.send(12, fetch("orders", 0, 30_000)).await;
+    let parked = client.send(12, fetch("orders", 0, LONG_WAIT_MS)).await;
     until(address, |found| found["kafka_parked_fetches"] == 1.0).await;
     gateway.client().await.call(9, produce("orders", -1, batch(b"value"))).await;
     client.receive(parked).await;
@@ -164,16 +165,15 @@ async fn two_gateways_tell_each_group_and_partition_once() {
     sqlx::raw_sql(committed).execute(&mut first.database().connection().await).await.unwrap();
     let second = Second::start(&first, any_port(), |_| {}).await;
     let mut other = Client::connect(second.address()).await;
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     loop {
         let found = [groups(&mut client).await, groups(&mut other).await];
         if found.iter().sum::<usize>() == 20 && !found.contains(&0) {
             break;
         }
-        assert!(Instant::now() < deadline, "{found:?}");
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        wait.pause(format!("{found:?}")).await;
     }
-    let told = [scrape(first.http_address()).await, scrape(second.http_address()).await];
+    let told = [scrape_with_reading(first.http_address()).await, scrape_with_reading(second.http_address()).await];
     for metric in ["kafka_consumergroup_lag{", "kafka_topic_partition_current_offset{"] {
         let of = |series: &Series| series.keys().filter(|name| name.starts_with(metric)).cloned().collect::<Vec<_>>();
         let [mut all, others] = [of(&told[0]), of(&told[1])];
@@ -190,7 +190,7 @@ async fn two_gateways_tell_each_group_and_partition_once() {
 
 /// After every API was called without Postgres: an error that is not seen would count as NONE.
 pub(crate) async fn errors_are_counted(gateway: &TestGateway, apis: &[&str]) {
-    let found = scrape(gateway.http_address()).await;
+    let found = scrape_with_reading(gateway.http_address()).await;
     assert_eq!(found[r#"pgqueue_gateway_reading_success{part="lag"}"#], 0.0);
     for api in apis {
         let of_api = format!(r#"kafka_requests_total{{api="{api}",error=""#);

@@ -2,7 +2,7 @@
 
 use local_postgres::StopMode;
 use sqlx::{AssertSqlSafe, PgConnection};
-use testkit::{Client, TestDatabase, TestGateway};
+use testkit::{Client, LONG_WAIT_MS, TestDatabase, TestGateway};
 
 use crate::{
     samples::{batch, fetch, produce},
@@ -47,10 +47,10 @@ async fn fill_queue(database: &TestDatabase) -> PgConnection {
 async fn gateways_come_and_go_while_the_queue_of_notify_is_full() {
     let database = TestDatabase::on_private_server().await;
     let _listening = fill_queue(&database).await;
-    let first = TestGateway::start_on(database, |config| config.server.groups.coordinator_lease_ms = 1_000).await;
+    let first = TestGateway::start_on(database, |_| {}).await;
     let mut client = first.client().await;
     create(&mut client, "t", 4).await;
-    let start = async || Second::start(&first, any_port(), |c| c.server.groups.coordinator_lease_ms = 1_000).await;
+    let start = async || Second::start(&first, any_port(), |_| {}).await;
 
     let second = start().await;
     let mut other = Client::connect(second.address()).await;
@@ -59,7 +59,7 @@ async fn gateways_come_and_go_while_the_queue_of_notify_is_full() {
     }
     let produced = other.call(9, produce("t", 1, batch(b"x"))).await;
     assert_eq!(produced.responses[0].partition_responses[0].error_code, 0);
-    let fetched = client.call(12, fetch("t", 0, 5_000)).await;
+    let fetched = client.call(12, fetch("t", 0, LONG_WAIT_MS)).await;
     assert!(!fetched.responses[0].partitions[0].records.as_ref().unwrap().is_empty());
     second.kill();
     tells_of(&mut client, "t", &[1]).await;

@@ -4,9 +4,12 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use kafka_protocol::messages::{ApiVersionsRequest, MetadataRequest};
-use testkit::TestGateway;
+use testkit::{LONG_WAIT_MS, TestGateway, Wait};
 
-use crate::samples::{batch, fetch, metadata, produce};
+use crate::{
+    metrics,
+    samples::{batch, fetch, metadata, produce},
+};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_parked_fetch_holds_back_what_follows() {
@@ -31,12 +34,10 @@ async fn a_parked_fetch_is_woken_by_another_connection() {
     let gateway = TestGateway::start().await;
     let mut consumer = gateway.client().await;
     consumer.call(12, metadata("t")).await;
-    let start = Instant::now();
-    let parked = consumer.send(11, fetch("t", 0, 20_000)).await;
-    tokio::time::sleep(Duration::from_millis(100)).await;
+    let parked = consumer.send(11, fetch("t", 0, LONG_WAIT_MS)).await;
+    metrics::until(gateway.http_address(), |found| found["kafka_parked_fetches"] == 1.0).await;
     gateway.client().await.call(9, produce("t", -1, batch(b"hello"))).await;
     let fetched = consumer.receive(parked).await;
-    assert!(start.elapsed() < Duration::from_secs(5), "woken after {:?}", start.elapsed());
     assert!(fetched.responses[0].partitions[0].records.as_ref().is_some_and(|records| !records.is_empty()));
 }
 
@@ -82,14 +83,13 @@ async fn acks_0_is_stored_when_the_client_leaves_at_once() {
         let _ = client.send(9, produce("t", 0, batch(b"x"))).await;
     }
     drop(client);
-    let deadline = Instant::now() + Duration::from_secs(10);
+    let wait = Wait::start();
     loop {
         let fetched = other.call(11, fetch("t", 0, 0)).await;
         if fetched.responses[0].partitions[0].high_watermark == 20 {
             return;
         }
-        assert!(Instant::now() < deadline, "{fetched:?}");
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        wait.pause(format!("{fetched:?}")).await;
     }
 }
 

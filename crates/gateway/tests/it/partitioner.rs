@@ -1,7 +1,5 @@
 //! `pgqueue.partitioner`: SQL sends a key to the same partition as a Kafka client.
 
-use std::time::Duration;
-
 use futures::future::try_join_all;
 use rdkafka::{
     ClientConfig,
@@ -10,9 +8,7 @@ use rdkafka::{
     producer::{FutureProducer, FutureRecord},
     types::RDKafkaErrorCode,
 };
-use testkit::TestGateway;
-
-const TIMEOUT: Duration = Duration::from_secs(60);
+use testkit::{PATIENCE, TestGateway};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sql_and_librdkafka_choose_the_same_partitions() {
@@ -32,7 +28,7 @@ async fn sql_and_librdkafka_choose_the_same_partitions() {
     let keys: Vec<String> = (0..100).map(|n| "aé7€\\z🔑".chars().cycle().skip(n).take(n).collect()).collect();
     for (topic, partitioner) in [("default", "consistent"), ("crc32", "consistent"), ("murmur2", "murmur2")] {
         let producer: FutureProducer = config.set("partitioner", partitioner).create().unwrap();
-        let sends = keys.iter().map(|key| producer.send(FutureRecord::to(topic).key(key).payload("v"), TIMEOUT));
+        let sends = keys.iter().map(|key| producer.send(FutureRecord::to(topic).key(key).payload("v"), PATIENCE));
         let expected: Vec<i32> = try_join_all(sends).await.unwrap().iter().map(|sent| sent.partition).collect();
 
         sqlx::query("BEGIN").execute(&mut sql).await.unwrap();

@@ -6,8 +6,7 @@ use std::{
 };
 
 use sqlx::{AssertSqlSafe, PgConnection};
-use testkit::{Client, TestDatabase, TestGateway};
-use tokio::time::sleep;
+use testkit::{Client, TestDatabase, TestGateway, Wait};
 use uuid::Uuid;
 
 use crate::{
@@ -39,34 +38,34 @@ async fn clients_are_told_to_try_again_until_the_password_is_right_again() {
     let (database, mut admin, address) = with_role().await;
     let change = |config: &mut gateway::config::Config| {
         config.store.postgres.database_url = Some(format!("postgres://gateway:first@{address}"));
+        config.store.catalog_ttl = Duration::ZERO;
     };
     let gateway = TestGateway::start_on(database, change).await;
     let mut client = gateway.client().await;
     client.call(12, metadata("orders")).await;
 
+    let rotated = Instant::now();
     rotate(&mut admin, "second").await;
-    // What was seen of topics is believed for a second.
-    sleep(Duration::from_millis(1_100)).await;
     everything_is_retriable(&gateway).await;
     let refused = "SELECT count(*) FROM regexp_matches(pg_read_file(current_setting('data_directory') || \
          '/../postgres.log'), 'password authentication failed', 'g')";
     let attempts: i64 = sqlx::query_scalar(refused).fetch_one(&mut admin).await.unwrap();
-    assert!(attempts < 60, "{attempts} attempts to connect; an account may be locked for fewer");
+    // Attempts are spaced in time, not made for each of the several hundred requests.
+    let limit = 40.0 + 20.0 * rotated.elapsed().as_secs_f64();
+    assert!((attempts as f64) < limit, "{attempts} attempts to connect; an account may be locked for fewer");
 
     rotate(&mut admin, "first").await;
     stores_again(&mut client).await;
 }
 
-/// A record, within ten seconds.
 async fn stores_again(client: &mut Client) {
-    let start = Instant::now();
+    let wait = Wait::start();
     loop {
         let stored = client.call(9, produce("orders", -1, batch(b"x"))).await;
         match stored.responses[0].partition_responses[0].error_code {
             0 => break,
-            code => assert!(start.elapsed() < Duration::from_secs(10), "still {code}"),
+            code => wait.pause(format!("error {code}")).await,
         }
-        sleep(Duration::from_millis(50)).await;
     }
 }
 

@@ -1,16 +1,14 @@
 //! What gateways do for SQL workers in the background: wake-up notifications, the sweep and metrics.
 
-use std::time::Duration;
-
 use gateway::config::Switch;
 use sqlx::{AssertSqlSafe, PgConnection, postgres::PgListener};
-use testkit::{Client, TestGateway};
-use tokio::time::{sleep, timeout};
+use testkit::{Client, PATIENCE, TestGateway, wait_for_sql};
+use tokio::time::timeout;
 
 use crate::{
     metrics::until,
     samples::{batch, produce},
-    two_gateways::{PATIENCE, Second, any_port, create},
+    two_gateways::{Second, any_port, create},
 };
 
 /// Follows the documented pattern on the topic `jobs`, and never polls.
@@ -113,13 +111,7 @@ async fn released_expired_and_redriven_records_wake_a_worker_with_maintenance_of
     worker.run("SELECT queue.metadata_queue_redrive('workers')").await;
     assert_eq!(worker.wait_and_ack().await, 1);
 
-    let published = async {
-        let offset = "SELECT sum(offset_value)::bigint FROM queue.metadata_queue_consumer_offset";
-        while sqlx::query_scalar::<_, i64>(offset).fetch_one(&mut worker.sql).await.unwrap() != 1 {
-            sleep(Duration::from_millis(50)).await;
-        }
-    };
-    timeout(PATIENCE, published).await.expect("the sweep publishes the start offset");
+    wait_for_sql(&mut worker.sql, "sum(offset_value) = 1 FROM queue.metadata_queue_consumer_offset").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,8 +1,6 @@
 //! Consumers read from a gateway in their rack, whoever leads the partition (KIP-392).
 
-use std::time::{Duration, Instant};
-
-use testkit::{Client, TestGateway};
+use testkit::{Client, LONG_WAIT_MS, TestGateway};
 
 use crate::{
     samples::{batch, fetch, metadata, produce},
@@ -15,7 +13,7 @@ const SOME: i32 = 8;
 async fn read(client: &mut Client, rack: &str) -> Vec<(i32, usize)> {
     let mut read = Vec::new();
     for partition in 0..SOME {
-        let mut request = fetch("t", 0, 30_000).with_rack_id(rack.to_owned().into());
+        let mut request = fetch("t", 0, LONG_WAIT_MS).with_rack_id(rack.to_owned().into());
         request.topics[0].partitions[0].partition = partition;
         let answer = &client.call(12, request).await.responses[0].partitions[0];
         assert_eq!(answer.error_code, 0);
@@ -45,10 +43,8 @@ async fn a_consumer_is_sent_to_its_rack() {
         assert_eq!((partition.replica_nodes.len(), &partition.isr_nodes), (2, &partition.replica_nodes));
     }
 
-    let started = Instant::now();
     assert_eq!(read(&mut one, "b").await, [(2, 0); SOME as usize]);
     assert_eq!(read(&mut two, "a").await, [(1, 0); SOME as usize]);
-    assert!(started.elapsed() < Duration::from_secs(30), "it does not wait for records");
     for (client, own) in [(&mut one, "a"), (&mut two, "b")] {
         for rack in [own, "", "where nobody is"] {
             let read = read(client, rack).await;

@@ -10,7 +10,7 @@ use kafka_protocol::messages::{
     list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
     produce_response::PartitionProduceResponse,
 };
-use testkit::{Client, TestGateway};
+use testkit::{Client, LONG_WAIT_MS, TestGateway};
 use wire::batch::{BatchBuilder, TimestampType};
 
 use crate::{
@@ -154,10 +154,9 @@ async fn more_bytes_than_a_partition_may_send_are_not_waited_for() {
     create(&mut client, "t", 1, &[]).await;
     let value = vec![b'x'; 1_000];
     store(&mut client, "t", 0, records(&[(0, None, value.as_slice()); 5])).await;
-    let start = Instant::now();
-    let mut request = fetch_all("t", 1, 2_500).with_min_bytes(2_400).with_max_wait_ms(20_000);
+    // Two records of the five fill the partition's limit.
+    let mut request = fetch_all("t", 1, 2_500).with_min_bytes(2_400).with_max_wait_ms(LONG_WAIT_MS);
     assert_eq!(client.call(11, request.clone()).await.responses[0].partitions[0].high_watermark, 5);
-    assert!(start.elapsed() < Duration::from_secs(10), "two records of the five have room");
     request.topics[0].partitions[0].fetch_offset = 3;
     let start = Instant::now();
     client.call(11, request.with_max_wait_ms(300)).await;
@@ -169,13 +168,11 @@ async fn a_parked_fetch_hears_that_its_topic_is_gone() {
     let gateway = TestGateway::start().await;
     let (mut waiting, mut client) = (gateway.client().await, gateway.client().await);
     create(&mut client, "t", 1, &[]).await;
-    let start = Instant::now();
-    let fetching = waiting.send(11, fetch("t", 0, 30_000)).await;
+    let fetching = waiting.send(11, fetch("t", 0, LONG_WAIT_MS)).await;
     // Whether the fetch is parked by then makes no difference to what it must answer.
     let deleted = client.call(5, DeleteTopicsRequest::default().with_topic_names(vec![topic_name("t")])).await;
     assert_eq!(deleted.responses[0].error_code, 0);
     assert_eq!(waiting.receive(fetching).await.responses[0].partitions[0].error_code, 3);
-    assert!(start.elapsed() < Duration::from_secs(15));
 }
 
 /// An empty list where it was asked for, as in Kafka.

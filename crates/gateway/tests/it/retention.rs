@@ -1,25 +1,19 @@
 //! Records that a topic does not keep, as clients see them go.
 
-use std::time::{Duration, Instant};
-
 use gateway::config::{Config, Switch};
 use kafka_protocol::messages::{
     CreateTopicsRequest, ListOffsetsRequest,
     create_topics_request::CreatableTopicConfig,
     list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
 };
-use testkit::{Client, TestDatabase, TestGateway};
+use local_postgres::StopMode;
+use testkit::{Client, TestDatabase, TestGateway, Wait, wait_for_sql, wait_until};
 
 use crate::{
+    alter_configs,
     group_requests::text,
     samples::{batch, creatable, fetch, produce, topic_name},
 };
-
-const PATIENCE: Duration = Duration::from_secs(60);
-
-async fn with_short_retention(gateway: &TestGateway) -> Client {
-    with_retention(gateway, "1500").await
-}
 
 async fn with_retention(gateway: &TestGateway, ms: &str) -> Client {
     let mut client = gateway.client().await;
@@ -41,14 +35,13 @@ async fn offset(client: &mut Client, timestamp: i64) -> i64 {
 async fn a_reader_of_what_is_gone_is_told_where_the_log_starts() {
     let often = |config: &mut Config| config.server.maintenance.log_retention_check_interval_ms = 100;
     let gateway = TestGateway::start_with(often).await;
-    let mut client = with_short_retention(&gateway).await;
+    let mut client = with_retention(&gateway, "1000").await;
     for _ in 0..3 {
         client.call(9, produce("short", -1, batch(b"old"))).await;
     }
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     while offset(&mut client, -2).await < 3 {
-        assert!(Instant::now() < deadline, "the records stay");
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        wait.pause("the records stay").await;
     }
     assert_eq!(offset(&mut client, -1).await, 3);
     for gone in 0..3 {
@@ -56,6 +49,7 @@ async fn a_reader_of_what_is_gone_is_told_where_the_log_starts() {
         let partition = &answer.responses[0].partitions[0];
         assert_eq!((partition.error_code, partition.log_start_offset, partition.high_watermark), (1, 3, 3), "{gone}");
     }
+    alter_configs::set(&mut client, 2, "short", "retention.ms", "-1").await;
     client.call(9, produce("short", -1, batch(b"new"))).await;
     let answer = client.call(11, fetch("short", 3, 0)).await;
     assert_eq!(
@@ -68,18 +62,28 @@ async fn a_reader_of_what_is_gone_is_told_where_the_log_starts() {
 async fn with_maintenance_off_everything_stays_until_somebody_else_does_it() {
     let off = |config: &mut Config| {
         config.server.maintenance.log_retention_check_interval_ms = 100;
+        config.server.transactions.transaction_abort_interval_ms = 100;
         config.server.maintenance.maintenance = Switch::Off;
     };
     let gateway = TestGateway::start_with(off).await;
-    let mut client = with_short_retention(&gateway).await;
+    let mut client = with_retention(&gateway, "1000").await;
     client.call(9, produce("short", -1, batch(b"old"))).await;
-    tokio::time::sleep(Duration::from_millis(2_500)).await;
+    let mut sql = gateway.database().connection().await;
+    wait_for_sql(&mut sql, "enqueued_at < now() - interval '1 second' FROM queue.metadata_queue_message").await;
+    // The task that aborts transactions has the same interval, so its runs show that retention has had its turn.
+    let store = gateway.database().store();
+    for _ in 0..3 {
+        let producer = store.begin_producer("expires", 1, None).await.unwrap();
+        store.transactions.add_partitions("expires", producer, &[]).await.unwrap();
+        wait_for_sql(&mut sql, "state = 'CompleteAbort' FROM queue.metadata_queue_kafka_transaction").await;
+    }
     assert_eq!(offset(&mut client, -2).await, 0);
     assert_eq!(gateway.database().store().apply_retention().await.complete().unwrap().records.len(), 1);
     assert_eq!(offset(&mut client, -2).await, 1);
 }
 
-/// With the two calls that docs/topics.md names. pg_cron 1.4 has no shorter interval than a minute, so that is what it takes.
+/// With the two calls that docs/topics.md names. The job runs at the server's start, because pg_cron 1.4
+/// has no shorter interval than a minute.
 #[tokio::test(flavor = "multi_thread")]
 async fn with_maintenance_off_pg_cron_does_it() {
     let settings = [
@@ -99,13 +103,17 @@ async fn with_maintenance_off_pg_cron_does_it() {
     let schedule = "CREATE TABLE queue.long_ago PARTITION OF queue.metadata_queue_message \
           FOR VALUES FROM ('2020-01-01') TO ('2020-01-02'); \
         CREATE EXTENSION pg_cron; \
-        SELECT cron.schedule('* * * * *', 'SET TRANSACTION ISOLATION LEVEL READ COMMITTED; \
+        SELECT cron.schedule('@reboot', 'SET TRANSACTION ISOLATION LEVEL READ COMMITTED; \
           SELECT queue.metadata_queue_apply_retention(); \
           SELECT queue.metadata_queue_kafka_drop_time_partition(now())')";
     sqlx::raw_sql(schedule).execute(&mut sql).await.unwrap();
+    wait_for_sql(&mut sql, "max(enqueued_at) < now() - interval '1 second' FROM queue.metadata_queue_message").await;
+    gateway.database().server().stop(StopMode::Fast).unwrap();
+    gateway.database().server().restart().unwrap();
+    let mut sql = gateway.database().connection().await;
 
     let left = "SELECT (SELECT count(*) FROM queue.metadata_queue_message), to_regclass('queue.long_ago')::text";
-    let deadline = Instant::now() + 3 * PATIENCE;
+    let wait = Wait::start();
     loop {
         let (rows, time_partition): (i64, Option<String>) = sqlx::query_as(left).fetch_one(&mut sql).await.unwrap();
         if (rows, &time_partition) == (1, &None) {
@@ -116,8 +124,7 @@ async fn with_maintenance_off_pg_cron_does_it() {
                 .fetch_all(&mut sql)
                 .await
                 .unwrap();
-        assert!(Instant::now() < deadline, "{rows} rows and {time_partition:?} are left after {runs:?}");
-        tokio::time::sleep(Duration::from_millis(200)).await;
+        wait.pause(format!("{rows} rows and {time_partition:?} are left after {runs:?}")).await;
     }
-    assert_eq!(offset(&mut client, -2).await, 3);
+    wait_until("the new log start offset", async || offset(&mut client, -2).await == 3).await;
 }

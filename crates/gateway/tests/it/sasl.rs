@@ -23,7 +23,7 @@ use ring::{
 use serde_json::json;
 use sqlx::AssertSqlSafe;
 use store::ScramChange;
-use testkit::{Client, TestGateway};
+use testkit::{Client, TestGateway, Wait, wait_until};
 use tokio::time::Instant;
 use uuid::Uuid;
 use wire::ErrorCode;
@@ -148,24 +148,22 @@ async fn tokens_come_bare_after_the_first_handshake() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_login_ends_unless_it_is_repeated_by_the_same_user() {
-    let lifetime = Duration::from_millis(1_500);
+    let lifetime = Duration::from_secs(4);
     let gateway = start(&["alice", "bob"], |config| {
         config.server.sasl.connections_max_reauth_ms = lifetime.as_millis() as u64;
     })
     .await;
     let mut client = gateway.client().await;
-    let start = Instant::now();
     shake_hands(&mut client, 1, "PLAIN").await;
     assert_eq!(send_password(&mut client, "alice", "alice").await.session_lifetime_ms, lifetime.as_millis() as i64);
-    for _ in 0..4 {
-        tokio::time::sleep(lifetime / 2).await;
+    let (first_login, wait) = (Instant::now(), Wait::start());
+    while first_login.elapsed() <= lifetime {
+        wait.pause("the end of the first login").await;
         shake_hands(&mut client, 1, "PLAIN").await;
         assert_eq!(send_password(&mut client, "alice", "alice").await.error_code, 0);
     }
-    assert!(start.elapsed() > lifetime);
     assert_eq!(client.call(12, metadata("t")).await.topics[0].error_code, 0);
-    tokio::time::sleep(lifetime).await;
-    assert!(client.try_call(12, metadata("t")).await.is_none());
+    wait_until("the end of the last login", async || client.try_call(12, metadata("t")).await.is_none()).await;
     let mut client = log_in(&gateway, "alice").await;
     shake_hands(&mut client, 1, "PLAIN").await;
     let answer = send_password(&mut client, "bob", "bob").await;
@@ -242,7 +240,7 @@ async fn a_token_counts_if_the_right_one_has_issued_it_for_us_and_in_time() {
     .await;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let claims = json!({"sub": "alice", "iss": "https://issuer.example", "aud": ["other", "kafka"], "scope": "a records",
-        "exp": now + 60});
+        "exp": now + 3_600});
     let log_in = async |token: Vec<u8>| {
         let mut client = gateway.client().await;
         assert_eq!(shake_hands(&mut client, 1, "OAUTHBEARER").await, 0);
@@ -251,7 +249,7 @@ async fn a_token_counts_if_the_right_one_has_issued_it_for_us_and_in_time() {
     };
     let (mut client, answer) = log_in(token(&signer, &claims)).await;
     assert_eq!(answer.error_code, 0, "{answer:?}");
-    assert!((50_000..=60_000).contains(&answer.session_lifetime_ms), "as long as the token: {answer:?}");
+    assert!((3_000_000..=3_600_000).contains(&answer.session_lifetime_ms), "as long as the token: {answer:?}");
     assert_eq!(client.call(12, metadata("t")).await.topics[0].error_code, 0);
 
     let changed = |name: &str, value: serde_json::Value| {
@@ -262,7 +260,7 @@ async fn a_token_counts_if_the_right_one_has_issued_it_for_us_and_in_time() {
     for (what, token) in [
         ("expired", changed("exp", json!(now - 1))),
         ("for ever", changed("exp", json!(null))),
-        ("not yet", changed("nbf", json!(now + 60))),
+        ("not yet", changed("nbf", json!(now + 3_600))),
         ("another issuer", changed("iss", json!("https://other.example"))),
         ("no issuer", changed("iss", json!(null))),
         ("for somebody else", changed("aud", json!("other"))),

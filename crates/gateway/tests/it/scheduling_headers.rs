@@ -1,7 +1,5 @@
 //! `pgqueue.scheduling.headers`: record headers set the priority and delay of a record.
 
-use std::time::Duration;
-
 use bytes::Bytes;
 use gateway::config::PasswordsOf;
 use kafka_protocol::messages::produce_response::PartitionProduceResponse;
@@ -13,7 +11,7 @@ use rdkafka::{
 };
 use sqlx::PgConnection;
 use store::StorageFormat;
-use testkit::{Client, TestGateway};
+use testkit::{Client, PATIENCE, TestGateway};
 use tokio::time::timeout;
 use wire::{
     ErrorCode,
@@ -25,7 +23,6 @@ use crate::{alter_configs::set, configs::TOPIC, roles::run, samples::produce, sa
 const PRIORITY: &str = "pgqueue.priority";
 const DELAY: &str = "pgqueue.delay.ms";
 const OPTION: &str = "pgqueue.scheduling.headers";
-const TIMEOUT: Duration = Duration::from_secs(60);
 const HOUR_MS: i64 = 3_600_000;
 
 type Headers<'a> = &'a [(&'a str, Option<&'a str>)];
@@ -69,7 +66,7 @@ async fn append_plain(client: &mut Client, topic: &str, records: &[Headers<'_>])
 async fn send(producer: &FutureProducer, topic: &str, headers: Headers<'_>) {
     let add = |all: OwnedHeaders, &(key, value): &(&str, Option<&str>)| all.insert(Header { key, value });
     let record = FutureRecord::to(topic).key("key").payload("value");
-    producer.send(record.headers(headers.iter().fold(OwnedHeaders::new(), add)), TIMEOUT).await.unwrap();
+    producer.send(record.headers(headers.iter().fold(OwnedHeaders::new(), add)), PATIENCE).await.unwrap();
 }
 
 fn client_config(gateway: &TestGateway) -> ClientConfig {
@@ -80,7 +77,7 @@ fn client_config(gateway: &TestGateway) -> ClientConfig {
 
 fn begin_transaction(config: &mut ClientConfig) -> FutureProducer {
     let producer: FutureProducer = config.set("transactional.id", "scheduler").create().unwrap();
-    producer.init_transactions(TIMEOUT).unwrap();
+    producer.init_transactions(PATIENCE).unwrap();
     producer.begin_transaction().unwrap();
     producer
 }
@@ -153,7 +150,7 @@ async fn a_consumer_receives_the_headers_in_offset_order_without_delay() {
     assignment.add_partition_offset("jobs", 0, Offset::Beginning).unwrap();
     consumer.assign(&assignment).unwrap();
     for (offset, expected) in (0..).zip(records) {
-        let message = timeout(TIMEOUT, consumer.recv()).await.unwrap().unwrap();
+        let message = timeout(PATIENCE, consumer.recv()).await.unwrap().unwrap();
         let headers = message.headers().unwrap().iter();
         let headers: Vec<_> = headers.map(|h| (h.key, h.value.map(|v| std::str::from_utf8(v).unwrap()))).collect();
         assert_eq!((message.offset(), &headers[..]), (offset, expected));
@@ -180,7 +177,7 @@ async fn a_commit_applies_the_headers_from_the_time_of_the_append() {
     // read_uncommitted queue readers may have received these records with priority 5.
     set(&mut client, TOPIC, "enabled-late", OPTION, "true").await;
     set(&mut client, TOPIC, "disabled-late", OPTION, "false").await;
-    producer.commit_transaction(TIMEOUT).unwrap();
+    producer.commit_transaction(PATIENCE).unwrap();
     assert_eq!(stored(&mut sql, "rows").await, [(5, None), (9, Some(HOUR_MS)), (5, None), (0, None)]);
     assert_eq!(stored(&mut sql, "batches").await, [BATCH_ROW, (9, Some(HOUR_MS)), BATCH_ROW, (0, None)]);
     for topic in ["enabled-late", "disabled-late"] {
@@ -210,7 +207,7 @@ async fn headers_apply_when_the_gateway_writes_as_a_role() {
     config.set("security.protocol", "SASL_PLAINTEXT").set("sasl.mechanism", "PLAIN");
     let producer = begin_transaction(config.set("sasl.username", &role).set("sasl.password", "secret"));
     send(&producer, "jobs", LATER).await;
-    producer.commit_transaction(TIMEOUT).unwrap();
+    producer.commit_transaction(PATIENCE).unwrap();
     assert_eq!(stored(&mut sql, "jobs").await, [(9, Some(HOUR_MS)); 2]);
     drop(producer);
     run(&mut sql, &format!("DROP OWNED BY {role}; DROP ROLE {role}")).await;

@@ -8,8 +8,6 @@ mod settings;
 mod subjects;
 mod validation;
 
-use std::time::{Duration, Instant};
-
 use serde_json::{Value, json};
 use testkit::{RegistryClient, TestGateway, with_registry};
 
@@ -35,13 +33,4 @@ fn with(mut request: Value, members: Value) -> Value {
 fn referrer(name: &str, target: &str, version: i32) -> Value {
     let schema = json!({"type": "record", "name": name, "fields": [{"name": "inner", "type": target}]});
     json!({"schema": schema.to_string(), "references": [{"name": target, "subject": target, "version": version}]})
-}
-
-#[track_caller]
-fn eventually(condition: impl Fn() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(60);
-    while !condition() {
-        assert!(Instant::now() < deadline, "the condition does not become true");
-        std::thread::sleep(Duration::from_millis(50));
-    }
 }

@@ -1,13 +1,9 @@
 //! A share consumer for tests, which sends single requests and checks each response against the protocol.
 
-use std::{
-    collections::BTreeMap,
-    net::SocketAddr,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeMap, net::SocketAddr};
 
 use kafka_protocol::messages::CreateTopicsRequest;
-use testkit::{Client, TestGateway};
+use testkit::{Client, LONG_WAIT_MS, TestGateway, wait_for_sql};
 use uuid::Uuid;
 use wire::{
     ErrorCode,
@@ -31,8 +27,6 @@ use crate::{
 pub(crate) const GROUP: &str = "workers";
 pub(crate) const TOPIC: &str = "jobs";
 pub(crate) const FORMATS: [&str; 2] = ["rows", "batches"];
-/// Longer than any wait that a test expects to end early.
-pub(crate) const LONG_WAIT_MS: i32 = 20_000;
 
 pub(crate) const GAP: i8 = 0;
 pub(crate) const ACCEPT: i8 = 1;
@@ -117,11 +111,7 @@ impl Fixture {
 
     /// Repeats a query for one boolean until it returns true.
     pub(crate) async fn until(&self, condition: &'static str) {
-        let (mut connection, start) = (self.gateway.database().connection().await, Instant::now());
-        while !sqlx::query_scalar::<_, bool>(condition).fetch_one(&mut connection).await.unwrap() {
-            assert!(start.elapsed() < Duration::from_secs(20), "{condition}");
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
+        wait_for_sql(&mut self.gateway.database().connection().await, &format!("({condition})")).await;
     }
 
     pub(crate) async fn consumer(&self, member_id: &'static str) -> Consumer {

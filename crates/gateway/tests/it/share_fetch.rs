@@ -1,7 +1,7 @@
 //! Which records ShareFetch delivers, and what acknowledgements do to them.
 
 use kafka_protocol::messages::{DeleteTopicsRequest, EndTxnRequest, InitProducerIdRequest};
-use testkit::TestGateway;
+use testkit::{LONG_WAIT_MS, TestGateway};
 use wire::{ErrorCode, batch::ProducerFields};
 
 use crate::{

@@ -1,5 +1,6 @@
 //! Share consumers with priorities, delays, dead letters and SQL workers.
 
+use testkit::LONG_WAIT_MS;
 use wire::{
     ErrorCode,
     batch::{BatchView, Records},

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use futures::{StreamExt, stream::FuturesUnordered};
-use testkit::{Client, TestDatabase, TestGateway};
+use testkit::{Client, LONG_WAIT_MS, TestDatabase, TestGateway, Wait};
 use wire::ErrorCode;
 
 use crate::{
@@ -121,12 +121,12 @@ async fn a_session_and_its_locks_survive_a_restart_of_postgres() {
     assert_eq!([partition.error_code, partition.acknowledge_error_code], [unavailable.code(); 2]);
 
     fixture.gateway.database().server().restart().unwrap();
-    let start = Instant::now();
+    let wait = Wait::start();
     while let code = a.acknowledge(&[(0, 0, &[ACCEPT])]).await
         && code != ErrorCode::None
     {
-        assert!(code == unavailable && start.elapsed() < Duration::from_secs(20), "{code:?}");
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        assert_eq!(code, unavailable);
+        wait.pause("the acknowledgement").await;
     }
     assert_eq!(a.wait(9).await, [(1, 1)]);
 }

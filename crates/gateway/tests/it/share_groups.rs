@@ -1,7 +1,5 @@
 //! The membership of share groups (KIP-932) on PostgreSQL. The `groups` crate tests the protocol's rules.
 
-use std::time::{Duration, Instant};
-
 use gateway::config::{Authorizer, Config};
 use kafka_protocol::messages::{
     CreateTopicsRequest, DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest, OffsetDeleteRequest,
@@ -10,7 +8,7 @@ use kafka_protocol::messages::{
 };
 use local_postgres::StopMode;
 use store::Acl;
-use testkit::{Client, TestDatabase, TestGateway};
+use testkit::{Client, TestDatabase, TestGateway, Wait, wait_until};
 use wire::ErrorCode;
 
 use crate::{
@@ -61,15 +59,15 @@ fn no_delay(config: &mut Config) {
 }
 
 async fn until_served(client: &mut Client, request: Request) -> ShareGroupHeartbeatResponse {
-    let deadline = Instant::now() + Duration::from_secs(60);
+    let wait = Wait::start();
     loop {
         let response = client.call(1, request.clone()).await;
         if response.error_code == 0 {
             return response;
         }
         let is_retriable = ErrorCode::from_code(response.error_code).unwrap().is_retriable();
-        assert!(is_retriable && Instant::now() < deadline, "{response:?}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        assert!(is_retriable, "{response:?}");
+        wait.pause(format!("{response:?}")).await;
     }
 }
 
@@ -176,11 +174,14 @@ async fn the_group_configuration_sets_the_heartbeat_interval_and_session_timeout
     let mut client = with_orders(&gateway).await;
     alter_configs::set(&mut client, GROUP_RESOURCE, "g", "share.heartbeat.interval.ms", "100").await;
     alter_configs::set(&mut client, GROUP_RESOURCE, "g", "share.session.timeout.ms", "200").await;
-    assert_eq!(client.call(1, join("g", "a", "orders")).await.heartbeat_interval_ms, 100);
-    let deadline = Instant::now() + Duration::from_secs(60);
+    // On a slow machine, a heartbeat does not wait for the configuration to be read.
+    wait_until("the new interval", async || {
+        client.call(1, join("g", "a", "orders")).await.heartbeat_interval_ms == 100
+    })
+    .await;
+    let wait = Wait::start();
     while describe(&mut client, "g").await.group_state.as_str() != "Empty" {
-        assert!(Instant::now() < deadline, "the session did not expire");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        wait.pause("the session did not expire").await;
     }
 }
 
@@ -195,10 +196,9 @@ async fn acls_apply_to_the_group_and_its_topics() {
     assert_eq!(client.call(1, join("g", "a", "orders")).await.error_code, 0);
     reserve(&gateway, [("GROUP", "private"), ("TOPIC", "orders")]).await;
     let (topic_denied, group_denied) = (ErrorCode::TopicAuthorizationFailed, ErrorCode::GroupAuthorizationFailed);
-    let deadline = Instant::now() + Duration::from_secs(60);
+    let wait = Wait::start();
     while describe(&mut client, "g").await.error_code != topic_denied.code() {
-        assert!(Instant::now() < deadline, "the ACLs did not take effect");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        wait.pause("the ACLs did not take effect").await;
     }
     assert_eq!(client.call(1, join("g", "b", "orders")).await.error_code, topic_denied.code());
     assert_eq!(client.call(1, join("private", "a", "other")).await.error_code, group_denied.code());

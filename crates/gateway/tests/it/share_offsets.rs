@@ -1,6 +1,6 @@
 //! The administration of share group offsets, with SQL workers as the consumers.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use gateway::config::Authorizer;
 use kafka_protocol::messages::{
@@ -9,7 +9,7 @@ use kafka_protocol::messages::{
     delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestTopic,
 };
 use sqlx::PgConnection;
-use testkit::{Client, TestGateway};
+use testkit::{Client, TestGateway, Wait};
 use wire::{
     ErrorCode,
     messages::{
@@ -162,10 +162,9 @@ async fn acls_apply_to_the_group_and_its_topics() {
     let (mut client, mut sql) = with_records(&gateway).await;
     work(&mut sql, &[0]).await;
     reserve(&gateway, [("GROUP", "private"), ("TOPIC", "orders")]).await;
-    let deadline = Instant::now() + Duration::from_secs(60);
+    let wait = Wait::start();
     while position(&mut client, "g", None).await.is_some() {
-        assert!(Instant::now() < deadline, "the topic is still listed");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        wait.pause("the topic is still listed").await;
     }
     let denied = ErrorCode::TopicAuthorizationFailed.code();
     assert_eq!(position(&mut client, "g", Some("orders")).await, Some((denied, -1, -1)));

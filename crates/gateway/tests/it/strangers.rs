@@ -7,7 +7,7 @@ use std::{
 
 use kafka_protocol::messages::{ApiVersionsRequest, SaslAuthenticateRequest};
 use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
-use testkit::{Client, TestGateway, frame};
+use testkit::{Client, PATIENCE, TestGateway, Wait, frame};
 use tokio::{
     io::AsyncWriteExt,
     net::TcpStream,
@@ -33,13 +33,13 @@ async fn connections_without_a_login_do_not_disturb_others() {
     refused.wait_closed().await;
     assert_eq!(client.call(12, metadata("t")).await.topics[0].error_code, 0);
     drop(open);
-    let deadline = Instant::now() + Duration::from_secs(10);
+    let wait = Wait::start();
     loop {
         let mut client = gateway.client().await;
         if client.try_call(0, ApiVersionsRequest::default()).await.is_some() {
             return;
         }
-        assert!(Instant::now() < deadline, "places are not given back");
+        wait.check("places are not given back");
     }
 }
 
@@ -78,7 +78,7 @@ async fn a_tls_handshake_that_does_not_end_is_ended() {
             sleep(Duration::from_secs(1)).await;
         }
     };
-    assert!(timeout(Duration::from_secs(30), hello).await.is_ok(), "the gateway still listens");
+    assert!(timeout(PATIENCE, hello).await.is_ok(), "the gateway still listens");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -95,9 +95,10 @@ async fn who_is_not_there_waits_as_long_for_his_challenge() {
         assert_eq!(answer.error_code, 0);
         times[round % 2].push(asked.elapsed());
     }
+    // Other work only adds time, so a low percentile shows the gateway's own share.
     let [known, unknown] = times.map(|mut times| {
         times.sort();
-        times[times.len() / 2].as_secs_f64()
+        times[times.len() / 10].as_secs_f64()
     });
     assert!((0.6..1.6).contains(&(known / unknown)), "{known} s for who is there, {unknown} s for who is not");
 }
@@ -147,8 +148,8 @@ async fn wrong_bytes_before_the_login_disturb_nobody() {
             let _ = client.send_bytes(&bytes).await; // the gateway may close before all was sent
             let _ = timeout(Duration::from_millis(1), client.receive_frame()).await;
         }
-        let answer = timeout(Duration::from_secs(5), steady.call(12, metadata("t"))).await;
-        assert_eq!(answer.unwrap().topics[0].error_code, 0, "seed {seed}");
+        let answer = steady.call(12, metadata("t")).await;
+        assert_eq!(answer.topics[0].error_code, 0, "seed {seed}");
     }
     assert_eq!(PANICS.load(Ordering::Relaxed), 0, "seed {seed}");
 }

@@ -1,8 +1,6 @@
 //! A committed offset past the end of the log, as after a restored backup.
 
-use std::time::{Duration, Instant};
-
-use testkit::TestGateway;
+use testkit::{TestGateway, Wait};
 
 use crate::{
     group_requests::commit,
@@ -25,15 +23,14 @@ async fn a_group_past_the_end_is_shown_and_its_fetch_is_out_of_range() {
 
     let (database, _) = gateway.stop().await;
     let gateway = TestGateway::start_on(database, |_| {}).await;
-    let deadline = Instant::now() + Duration::from_secs(20);
+    let wait = Wait::start();
     let shown = loop {
         let (status, shown) = get(gateway.http_address(), "/groups/stuck-ahead").await;
         assert_eq!(status, 200);
         if shown != "[]" {
             break shown;
         }
-        assert!(Instant::now() < deadline);
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        wait.pause("the group is not shown").await;
     };
     assert_eq!(shown, r#"[{"group":"ahead","topic":"orders","partition":0,"offset":8,"distance":7}]"#);
 }

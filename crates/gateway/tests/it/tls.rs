@@ -19,11 +19,10 @@ use rustls::{
     ClientConfig, RootCertStore,
     pki_types::{CertificateDer, PrivateKeyDer, ServerName, pem::PemObject},
 };
-use testkit::{TestDatabase, TestGateway};
+use testkit::{TestDatabase, TestGateway, Wait};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
-    time::{Duration, Instant, sleep},
 };
 use tokio_rustls::{TlsConnector, client::TlsStream};
 use uuid::Uuid;
@@ -176,10 +175,9 @@ async fn a_revoked_certificate_does_not_count_any_more() {
     };
     assert!(is_served(&alice).await);
     authority.write("revoked.pem", &authority.revoke(&[&alice]));
-    let deadline = Instant::now() + Duration::from_secs(30);
+    let wait = Wait::start();
     while is_served(&alice).await {
-        assert!(Instant::now() < deadline, "the file is not read again");
-        sleep(Duration::from_millis(100)).await;
+        wait.pause("the file is not read again").await;
     }
     assert!(is_served(&bob).await);
 }
@@ -220,10 +218,9 @@ async fn the_way_to_postgres_has_certificates_on_both_sides() {
         let url = format!("postgres://gateway@localhost:{port}?sslmode=verify-full&{files}");
         database.store_with(|config| config.postgres.database_url = Some(url))
     };
-    let deadline = Instant::now() + Duration::from_secs(10);
+    let wait = Wait::start();
     while let Err(error) = store(&ca).catalog.all_topics().await {
-        assert!(Instant::now() < deadline, "{error}"); // the server reads its files again when it gets to it
-        sleep(Duration::from_millis(50)).await;
+        wait.pause(error).await; // the server reads its files again when it gets to it
     }
     let refused = store(&other_ca).catalog.all_topics().await.unwrap_err().to_string();
     assert!(refused.contains("certificate"), "{refused}");
@@ -247,10 +244,9 @@ async fn a_new_certificate_is_taken_without_a_restart() {
     assert_eq!(presented().await, of(&first));
     let second = authority.sign("server");
     authority.write("server.pem", &second);
-    let deadline = Instant::now() + Duration::from_secs(30);
+    let wait = Wait::start();
     while presented().await != of(&second) {
-        assert!(Instant::now() < deadline, "the file is not read again");
-        sleep(Duration::from_millis(100)).await;
+        wait.pause("the file is not read again").await;
     }
     // What does not fit together changes nothing, and who is connected stays it.
     authority.write("server.pem", "no certificate");

@@ -1,10 +1,7 @@
 //! CreatePartitions, DeleteRecords, ElectLeaders, reassignments, DescribeProducers, DescribeLogDirs, and topics that are
 //! many or large.
 
-use std::{
-    collections::BTreeMap,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeMap, time::Instant};
 
 use gateway::config::Switch;
 use kafka_protocol::messages::{
@@ -17,7 +14,7 @@ use kafka_protocol::messages::{
     metadata_request::MetadataRequestTopic,
 };
 use sqlx::AssertSqlSafe;
-use testkit::{Client, TestDatabase, TestGateway};
+use testkit::{Client, LONG_WAIT, TestDatabase, TestGateway, wait_until};
 use wire::batch::{BatchBuilder, ProducerFields, TimestampType};
 
 use crate::{
@@ -25,7 +22,7 @@ use crate::{
         alter_replica_log_dirs, batch, creatable, create_partitions, delete_records, describe_producers, elect_leaders,
         fetch, metadata, produce, reassign, topic_name,
     },
-    two_gateways::{PATIENCE, Second, any_port, create, tells_of},
+    two_gateways::{Second, any_port, create, tells_of},
 };
 
 async fn partition_count(client: &mut Client, topic: &str) -> usize {
@@ -94,7 +91,7 @@ async fn a_new_partition_is_there_for_the_clients_of_another_gateway() {
     let first = TestGateway::start().await;
     let mut one = first.client().await;
     create(&mut one, "t", 1).await;
-    let second = Second::start(&first, any_port(), |config| config.store.catalog_ttl = PATIENCE).await;
+    let second = Second::start(&first, any_port(), |config| config.store.catalog_ttl = LONG_WAIT).await;
     let mut two = Client::connect(second.address()).await;
     for partition in 1..4 {
         assert_eq!(write(&mut two, "t", partition, 1).await, 3);
@@ -151,20 +148,20 @@ async fn another_gateway_soon_knows_that_records_are_deleted() {
     let first = TestGateway::start().await;
     let mut one = first.client().await;
     create(&mut one, "t", 1).await;
-    let second = Second::start(&first, any_port(), |config| config.store.direct_database_url = Some(url)).await;
+    let second = Second::start(&first, any_port(), |config| {
+        config.store.direct_database_url = Some(url);
+        // Otherwise the polls that follow a write would find the deletion.
+        config.store.poll_interval = LONG_WAIT;
+    })
+    .await;
     let mut two = Client::connect(second.address()).await;
     for _ in 0..3 {
         two.call(11, fetch("t", 0, 0)).await;
         write(&mut two, "t", 0, 1).await;
     }
-    // Until the last write is settled its ticks look at the log by themselves.
-    tokio::time::sleep(Duration::from_secs(1)).await;
     assert_eq!(fetched(&mut two, "t", 0).await, (0, 0, 3));
     one.call(2, delete_records("t", 0, 2)).await;
-    let start = Instant::now();
-    while fetched(&mut two, "t", 0).await != (1, 2, 3) {
-        assert!(start.elapsed() < PATIENCE);
-    }
+    wait_until("the deletion", async || fetched(&mut two, "t", 0).await == (1, 2, 3)).await;
     assert_eq!(fetched(&mut two, "t", 2).await, (0, 2, 3));
     second.stop().await;
 }

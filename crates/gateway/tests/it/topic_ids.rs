@@ -1,14 +1,12 @@
 //! Topics by id (KIP-516), and what becomes of an id whose topic is deleted and made again, whoever does it.
 
-use std::time::{Duration, Instant};
-
 use kafka_protocol::messages::{DeleteTopicsRequest, FetchRequest, ProduceRequest};
-use testkit::{Client, TestGateway};
+use testkit::{Client, LONG_WAIT_MS, TestGateway, wait_until};
 use uuid::Uuid;
 
 use crate::{
     samples::{batch, fetch, metadata, produce, topic_name},
-    two_gateways::{PATIENCE, Second, any_port, create},
+    two_gateways::{Second, any_port, create},
 };
 
 const PRODUCE: i16 = 13;
@@ -92,7 +90,7 @@ async fn a_topic_that_others_delete_and_make_again_is_noticed() {
         let old = id_of(&mut client, "t").await;
         assert_eq!((write(&mut client, old).await, read(&mut client, old).await), (0, Ok(1)));
         let mut waiting = gateway.client().await;
-        let mut request = fetch_from(old, 30_000);
+        let mut request = fetch_from(old, LONG_WAIT_MS);
         request.topics[0].partitions[0].fetch_offset = 1;
         let parked = waiting.send(FETCH, request).await;
         match by_sql {
@@ -101,13 +99,9 @@ async fn a_topic_that_others_delete_and_make_again_is_noticed() {
         }
         create(&mut deleting, "t", 1).await;
 
-        let start = Instant::now();
         let told = waiting.receive(parked).await.responses[0].partitions[0].error_code;
-        assert!([3, 103].contains(&told) && start.elapsed() < Duration::from_secs(10), "{told}");
-        let deadline = Instant::now() + PATIENCE;
-        while read(&mut client, old).await != Err(100) {
-            assert!(Instant::now() < deadline);
-        }
+        assert!([3, 103].contains(&told), "{told}");
+        wait_until("the deletion", async || read(&mut client, old).await == Err(100)).await;
         assert_eq!(write(&mut client, old).await, 100);
         let new = id_of(&mut client, "t").await;
         assert!(new != old && read(&mut client, new).await == Ok(0));

@@ -12,17 +12,16 @@ use kafka_protocol::messages::{
     list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
     offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic},
 };
-use testkit::{Client, TestDatabase, TestGateway};
+use testkit::{
+    Client, LONG_WAIT, LONG_WAIT_MS, TestDatabase, TestGateway, Wait, extend_timeouts, free_port, wait_for_sql,
+};
 use tokio::runtime::Runtime;
 use wire::batch::{BatchView, Records};
 
-use crate::samples::{batch, creatable, fetch, metadata, produce, topic_name};
-
-/// For what takes a moment, on a busy machine too.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
-
-/// Until a record of another gateway is found without a hint, at the most, while records arrive.
-const TICK: Duration = Duration::from_millis(125);
+use crate::{
+    metrics,
+    samples::{batch, creatable, fetch, metadata, produce, topic_name},
+};
 
 /// A gateway that can be killed: all its tasks and sockets end at once, and nothing is given back.
 pub(crate) struct Second {
@@ -38,17 +37,19 @@ impl Second {
         config.server.listen = listen.into();
         config.server.http_listen = ([127, 0, 0, 1], 0).into();
         config.server.node_id = 2;
+        extend_timeouts(&mut config);
         change(&mut config);
-        let deadline = Instant::now() + PATIENCE;
+        let wait = Wait::start();
         loop {
             let runtime = Runtime::new().unwrap();
             match runtime.spawn(Gateway::start(config.clone())).await.unwrap() {
                 Ok(handle) => return Self { runtime, handle },
                 // The port of the killed one may be free a moment later.
-                Err(error) => assert!(Instant::now() < deadline, "{error}"),
+                Err(error) => {
+                    runtime.shutdown_background();
+                    wait.pause(error).await;
+                }
             }
-            runtime.shutdown_background();
-            tokio::time::sleep(Duration::from_millis(50)).await;
         }
     }
 
@@ -77,6 +78,11 @@ impl Second {
 
 pub(crate) fn any_port() -> SocketAddr {
     ([127, 0, 0, 1], 0).into()
+}
+
+/// An address that no other socket takes while its gateway is stopped.
+pub(crate) fn reserved_address() -> SocketAddr {
+    ([127, 0, 0, 1], free_port()).into()
 }
 
 pub(crate) async fn create(client: &mut Client, topic: &str, partitions: i32) {
@@ -110,31 +116,21 @@ async fn told(client: &mut Client, topic: &str) -> Told {
 
 /// Waits until a gateway tells of these brokers.
 pub(crate) async fn tells_of(client: &mut Client, topic: &str, brokers: &[i32]) -> Told {
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     loop {
         let told = told(client, topic).await;
         if told.brokers == brokers {
             return told;
         }
-        assert!(Instant::now() < deadline, "{told:?}, not {brokers:?}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        wait.pause(format!("{told:?}, not {brokers:?}")).await;
     }
 }
 
 /// Sessions that listen for hints in this database.
 async fn sessions_that_listen(database: &TestDatabase, expected: i64) {
-    let sql = "SELECT count(*) FROM pg_stat_activity \
-        WHERE datname = current_database() AND application_name = 'pgqueue-gateway listening'";
-    let mut connection = database.connection().await;
-    let deadline = Instant::now() + PATIENCE;
-    loop {
-        let found: i64 = sqlx::query_scalar(sql).fetch_one(&mut connection).await.unwrap();
-        if found == expected {
-            return;
-        }
-        assert!(Instant::now() < deadline, "{found} sessions, not {expected}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    let sessions =
+        "pg_stat_activity WHERE datname = current_database() AND application_name = 'pgqueue-gateway listening'";
+    wait_for_sql(&mut database.connection().await, &format!("count(*) = {expected} FROM {sessions}")).await;
 }
 
 /// Offset and value of each record of partition 0.
@@ -191,7 +187,7 @@ async fn records_go_in_and_out_through_either_in_one_order() {
     for client in [&mut one, &mut two] {
         let mut read = Vec::new();
         while read.len() < expected.len() {
-            let found = records(&client.call(11, fetch("t", read.len() as i64, 10_000)).await);
+            let found = records(&client.call(11, fetch("t", read.len() as i64, LONG_WAIT_MS)).await);
             assert!(!found.is_empty(), "nothing after {}", read.len());
             read.extend(found);
         }
@@ -299,11 +295,11 @@ async fn a_gateway_that_leaves_sends_its_clients_to_the_others_before_it_closes(
     let second = Second::start(&first, any_port(), |_| {}).await;
     let mut two = Client::connect(second.address()).await;
     let stopping = tokio::spawn(second.stop());
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     loop {
         let answer = two.call(9, produce("t", -1, batch(b"x"))).await;
         match answer.responses[0].partition_responses[0].error_code {
-            0 => assert!(Instant::now() < deadline, "it goes on as if nothing were"),
+            0 => wait.check("it goes on as if nothing were"),
             code => break assert_eq!(code, 6, "NOT_LEADER_OR_FOLLOWER"),
         }
     }
@@ -318,16 +314,16 @@ async fn a_gateway_that_leaves_sends_its_clients_to_the_others_before_it_closes(
 /// place of the old one when that ends, before the others miss it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_gateway_that_was_killed_and_is_back_at_once_stays_in_the_metadata() {
-    let short = |config: &mut Config| config.server.groups.coordinator_lease_ms = 4_000;
+    let short = |config: &mut Config| config.server.groups.coordinator_lease_ms = 8_000;
     let first = TestGateway::start_with(short).await;
     let mut one = first.client().await;
     create(&mut one, "t", 1).await;
-    let mut second = Second::start(&first, any_port(), short).await;
+    let address = reserved_address();
+    let mut second = Second::start(&first, address, short).await;
     let mut sql = first.database().connection().await;
     let instance = "SELECT instance::text FROM queue.metadata_queue_kafka_node WHERE node_id = 2";
-    for _ in 0..3 {
+    for _ in 0..2 {
         let killed: String = sqlx::query_scalar(instance).fetch_one(&mut sql).await.unwrap();
-        let address = second.address();
         second.kill();
         second = Second::start(&first, address, short).await;
         let mut replaced = None;
@@ -345,29 +341,30 @@ async fn a_gateway_that_was_killed_and_is_back_at_once_stays_in_the_metadata() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_record_reaches_a_reader_at_the_other_gateway_well_before_the_tick() {
+async fn a_record_reaches_a_reader_at_the_other_gateway_without_the_poll() {
     let first = TestGateway::start().await;
     let mut one = first.client().await;
     create(&mut one, "t", 1).await;
-    let second = Second::start(&first, any_port(), |_| {}).await;
+    let second = Second::start(&first, any_port(), |config| config.store.poll_interval = LONG_WAIT).await;
     let mut two = Client::connect(second.address()).await;
     tells_of(&mut one, "t", &[1, 2]).await;
     sessions_that_listen(first.database(), 2).await;
-    let mut times = Vec::new();
-    for offset in 0..61 {
-        let parked = two.send(11, fetch("t", offset, 30_000)).await;
-        // Long enough for the request to be parked, and not in step with the tick.
-        tokio::time::sleep(Duration::from_millis(17)).await;
-        let start = Instant::now();
-        one.call(9, produce("t", -1, batch(b"x"))).await;
-        let found = records(&two.receive(parked).await);
-        times.push(start.elapsed());
-        assert_eq!(found, [(offset, "x".to_owned())]);
+    // A session is visible before it listens, so the first notifications may be lost.
+    let (parked, wait, mut end) = (two.send(11, fetch("t", 0, LONG_WAIT_MS)).await, Wait::start(), 0);
+    let is_parked = |found: &metrics::Series| found["kafka_parked_fetches"] == 1.0;
+    metrics::until(second.http_address(), is_parked).await;
+    while is_parked(&metrics::scrape(second.http_address()).await) {
+        one.call(9, produce("t", -1, batch(b"early"))).await;
+        end += 1;
+        wait.pause("the first notification").await;
     }
-    times.sort();
-    let (median, slowest) = (times[times.len() / 2], times[times.len() - 1]);
-    println!("from the request to the other gateway's reader: median {median:?}, slowest {slowest:?}");
-    assert!(median < TICK / 2, "{times:?}");
+    two.receive(parked).await;
+    for offset in end..end + 10 {
+        let parked = two.send(11, fetch("t", offset, LONG_WAIT_MS)).await;
+        metrics::until(second.http_address(), is_parked).await;
+        one.call(9, produce("t", -1, batch(b"x"))).await;
+        assert_eq!(records(&two.receive(parked).await), [(offset, "x".to_owned())]);
+    }
     second.stop().await;
 }
 
@@ -384,7 +381,7 @@ async fn a_gateway_that_hears_no_hints_finds_records_at_its_tick() {
     let mut two = Client::connect(second.address()).await;
     sessions_that_listen(&elsewhere, 1).await;
     sessions_that_listen(&elsewhere, 0).await;
-    let parked = two.send(11, fetch("t", 0, 30_000)).await;
+    let parked = two.send(11, fetch("t", 0, LONG_WAIT_MS)).await;
     one.call(9, produce("t", -1, batch(b"x"))).await;
     assert_eq!(records(&two.receive(parked).await), [(0, "x".to_owned())]);
     second.stop().await;

@@ -8,6 +8,7 @@ use std::{
 };
 
 use regex::Regex;
+use testkit::PATIENCE;
 
 use super::{
     Deployment,
@@ -42,14 +43,14 @@ fn is_exempt(name: &str) -> bool {
 async fn unexecuted_functions(mut deployment: Deployment, functions: &[String]) -> Vec<String> {
     let (_database, _) = deployment.gateway.stop().await;
     drop(deployment.workload);
-    let deadline = Instant::now() + Duration::from_secs(20);
+    let started = Instant::now();
     loop {
         let query = sqlx::query_scalar("SELECT funcname::text FROM pg_stat_user_functions");
         let called: BTreeSet<String> = query.fetch_all(&mut deployment.sql).await.unwrap().into_iter().collect();
         let was_called = |name: &str| called.contains(&format!("metadata_queue_{}", name.rsplit("::").next().unwrap()));
         let missing: Vec<String> =
             functions.iter().filter(|name| !was_called(name) && !is_exempt(name)).cloned().collect();
-        if missing.is_empty() || Instant::now() > deadline {
+        if missing.is_empty() || started.elapsed() > PATIENCE {
             return missing;
         }
         tokio::time::sleep(Duration::from_millis(100)).await;

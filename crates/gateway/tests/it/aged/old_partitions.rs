@@ -1,9 +1,7 @@
 //! Frequent requests do not even lock old time partitions, and still find the rows that other writers put there.
 
-use std::time::{Duration, Instant};
-
 use serde_json::json;
-use testkit::{Age, TestGateway};
+use testkit::{Age, LONG_WAIT_MS, TestGateway, Wait};
 use wire::batch::{BatchView, Records};
 
 use super::Deployment;
@@ -57,7 +55,7 @@ async fn frequent_requests(deployment: &mut Deployment) {
     }
     let end = workload.fetch("aged-jobs", 0, 2_400, 0).await;
     run(sql, &insert("aged-jobs", end + 1, "now()")).await;
-    assert_eq!(workload.fetch("aged-jobs", 0, end, 25_000).await, end + 1);
+    assert_eq!(workload.fetch("aged-jobs", 0, end, LONG_WAIT_MS).await, end + 1);
     assert_eq!(newest_offset(gateway, "aged-jobs"), end);
 }
 
@@ -69,14 +67,14 @@ async fn commits_polls_and_the_newest_page_do_not_open_old_time_partitions() {
     let _waiting = consumer.send(12, samples::fetch("aged-jobs", 2_400, 600_000).with_min_bytes(1 << 20)).await;
     let searches =
         "SELECT coalesce(sum(calls), 0)::bigint FROM pg_stat_statements WHERE query ~ '::(all_ends|layouts) \\*/'";
-    let deadline = Instant::now() + Duration::from_secs(60);
+    let wait = Wait::start();
     loop {
         run(&mut deployment.sql, "SELECT pg_stat_statements_reset()").await;
         frequent_requests(&mut deployment).await;
         if sqlx::query_scalar::<_, i64>(searches).fetch_one(&mut deployment.sql).await.unwrap() == 0 {
             break;
         }
-        assert!(Instant::now() < deadline, "the gateway keeps searching all time partitions");
+        wait.check("the gateway keeps searching all time partitions");
     }
     let mut holder = deployment.gateway.database().connection().await;
     run(&mut holder, &format!("BEGIN; DO $$BEGIN EXECUTE format('LOCK %s', {OLD}); END$$")).await;
@@ -99,7 +97,7 @@ async fn rows_that_arrive_in_old_time_partitions_are_found() {
             assert_eq!(newest_offset(&deployment.gateway, topic), end - 1);
         }
         run(&mut writer, &format!("{}; COMMIT", if is_slow { "" } else { write.as_str() })).await;
-        let mut response = client.call(12, samples::fetch(topic, end, 25_000)).await;
+        let mut response = client.call(12, samples::fetch(topic, end, LONG_WAIT_MS)).await;
         assert_eq!(offsets(&response.responses[0].partitions[0].records.take().unwrap()), [end + 1], "{days} days");
         end += 2;
         assert_eq!(deployment.workload.list_offset(topic, 0, -1).await, end);
@@ -113,7 +111,7 @@ async fn rows_that_arrive_in_old_time_partitions_are_found() {
             run(&mut writer, &insert(topic, end, "now() - interval '7 days'")).await;
         }
         run(&mut writer, &send).await;
-        while deployment.workload.fetch(topic, 0, end, 25_000).await == end {}
+        while deployment.workload.fetch(topic, 0, end, LONG_WAIT_MS).await == end {}
         end += 1;
     }
     let duplicates = format!("SELECT count(*) - count(DISTINCT (topic_id, partition_id, enqueue_seq)) FROM {MESSAGE}");

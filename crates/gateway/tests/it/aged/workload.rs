@@ -2,7 +2,7 @@
 
 use std::{
     fs,
-    time::{Duration, SystemTime, UNIX_EPOCH},
+    time::{SystemTime, UNIX_EPOCH},
 };
 
 use gateway::api::APIS;
@@ -19,7 +19,7 @@ use kafka_protocol::messages::{
 use serde_json::Value;
 use sqlx::PgConnection;
 use store::{Acl, DelegationToken, Isolation, Offset, PartitionKey, ReadLimit, Reader};
-use testkit::{Age, Client, TestGateway};
+use testkit::{Age, Client, TestGateway, Wait};
 use wire::batch::{BatchBuilder, ProducerFields, TimestampType};
 
 use crate::{
@@ -279,14 +279,11 @@ impl Workload {
     }
 
     async fn wait_until(&mut self, condition: &str) {
-        let is_met = async {
-            let query =
-                || sqlx::query_scalar::<_, bool>(sqlx::AssertSqlSafe(format!("SELECT {condition} /* until */")));
-            while !query().fetch_one(&mut self.sql).await.unwrap() {
-                tokio::time::sleep(Duration::from_millis(20)).await;
-            }
-        };
-        tokio::time::timeout(Duration::from_secs(60), is_met).await.expect(condition);
+        let query = || sqlx::query_scalar::<_, bool>(sqlx::AssertSqlSafe(format!("SELECT {condition} /* until */")));
+        let wait = Wait::start();
+        while !query().fetch_one(&mut self.sql).await.unwrap() {
+            wait.pause(condition).await;
+        }
     }
 }
 

@@ -1,19 +1,19 @@
 //! Groups of every kind, seen from a gateway that coordinates them and from one that does not.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use rdkafka::{
     ClientConfig, Message,
     consumer::{BaseConsumer, CommitMode, Consumer},
 };
 use serde_json::{Value, json};
-use testkit::TestGateway;
+use testkit::{TestGateway, Wait};
 
 use super::{Api, enable, record};
 use crate::{
     roles::run,
     share_groups::{heartbeat, join},
-    two_gateways::{PATIENCE, Second, any_port},
+    two_gateways::{Second, any_port},
 };
 
 /// Returns when the consumer has received and committed a record, with its offset.
@@ -23,9 +23,9 @@ fn consume_one(gateway: &TestGateway, protocol: &str) -> (BaseConsumer, i64) {
     config.set("client.id", "reader").set("auto.offset.reset", "earliest").set("enable.auto.commit", "false");
     let consumer: BaseConsumer = config.create().unwrap();
     consumer.subscribe(&["t"]).unwrap();
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     let offset = loop {
-        assert!(Instant::now() < deadline, "{protocol}");
+        wait.check(protocol);
         if let Some(Ok(message)) = consumer.poll(Duration::from_millis(100)) {
             consumer.commit_message(&message, CommitMode::Sync).unwrap();
             break message.offset();
@@ -36,14 +36,13 @@ fn consume_one(gateway: &TestGateway, protocol: &str) -> (BaseConsumer, i64) {
 
 #[track_caller]
 fn wait_for(api: &Api, group: &str, is_expected: impl Fn(&Value) -> bool) -> Value {
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     loop {
         let described = api.get(&format!("/group?name={group}"));
         if is_expected(&described) {
             return described;
         }
-        assert!(Instant::now() < deadline, "{described}");
-        std::thread::sleep(Duration::from_millis(50));
+        wait.pause_blocking(&described);
     }
 }
 

@@ -1,16 +1,13 @@
 //! Record queries, their limits and their SQL.
 
-use std::{
-    thread,
-    time::{Duration, Instant},
-};
+use std::thread;
 
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Row};
-use testkit::TestGateway;
+use testkit::{LONG_WAIT, TestGateway, wait_for_lock_waiters, wait_until};
 
 use super::{Api, enable, keys_of, record};
-use crate::{roles::run, two_gateways::PATIENCE};
+use crate::roles::run;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_console_and_sql_choose_the_same_partitions() {
@@ -142,7 +139,6 @@ async fn a_blocked_search_holds_up_neither_producers_nor_browsing() {
         enable(config);
         config.server.sasl.sasl_plain_passwords = gateway::config::PasswordsOf::ActingRoles;
         config.server.console.console_max_searches = 1;
-        config.server.console.console_query_timeout_ms = 600_000;
     })
     .await;
     let mut admin = gateway.database().connection().await;
@@ -160,12 +156,7 @@ async fn a_blocked_search_holds_up_neither_producers_nor_browsing() {
         let search = search.clone();
         move || slow.keys(search)
     });
-    let deadline = Instant::now() + PATIENCE;
-    let is_waiting = "SELECT EXISTS (SELECT FROM pg_locks WHERE objid = 7 AND NOT granted)";
-    while !sqlx::query_scalar::<_, bool>(is_waiting).fetch_one(&mut admin).await.unwrap() {
-        assert!(Instant::now() < deadline);
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    wait_for_lock_waiters(&mut admin, 1).await;
     assert_eq!(other.outcome("POST /records/query", &search), "429 TOO_MANY_SEARCHES");
     other.ok("POST /records", &record("t", "1b"));
     assert_eq!(other.keys(json!({"topic": "t"})), ["1b", "1a"]);
@@ -180,7 +171,7 @@ async fn a_read_that_waits_for_a_lock_times_out_and_succeeds_afterwards() {
     let gateway = TestGateway::start_with(|config| {
         enable(config);
         config.server.console.console_query_timeout_ms = 1_000;
-        config.store.postgres.lock_timeout = Duration::from_secs(60);
+        config.store.postgres.lock_timeout = LONG_WAIT;
     })
     .await;
     let (api, mut admin) = (Api::of(&gateway), gateway.database().connection().await);
@@ -196,6 +187,10 @@ async fn a_read_that_waits_for_a_lock_times_out_and_succeeds_afterwards() {
     assert_eq!(groups.status, 503);
     assert!(groups.body.to_string().contains("PostgreSQL is responding slowly"), "{}", groups.body);
     run(&mut admin, "ROLLBACK").await;
-    assert_eq!(api.keys(json!({"topic": "t"})), ["a"]);
-    assert_eq!(api.get("/groups")["total"], 0);
+    // A busy machine can exceed the short timeout without any lock.
+    wait_until("the record", async || {
+        api.send("POST /records/query", &json!({"topic": "t"})).body["records"][0]["key"]["text"] == "a"
+    })
+    .await;
+    wait_until("the groups", async || api.send("GET /groups", &json!(null)).body["total"] == 0).await;
 }

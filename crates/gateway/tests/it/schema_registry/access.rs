@@ -7,9 +7,9 @@ use gateway::{
 };
 use serde_json::json;
 use store::Acl;
-use testkit::{TestDatabase, TestGateway, with_registry};
+use testkit::{TestDatabase, TestGateway, wait_until_blocking, with_registry};
 
-use super::{NO_BODY, eventually, record, referrer, start, with};
+use super::{NO_BODY, record, referrer, start, with};
 use crate::{lifecycle::ask, sasl, tls::Authority, two_gateways::any_port};
 
 fn allow(user: &str, operation: &str, topic: &str) -> Acl {
@@ -49,7 +49,9 @@ async fn the_registry_requires_the_credentials_and_acls_of_kafka_clients() {
     gateway.database().store().security.create_acls(&acls).await.unwrap();
     let secret = admin.register("Secret", &record("Secret", &[]));
     let order = record("Order", &[]);
-    eventually(|| producer.code("POST /subjects/orders-value/versions", &order) == 200);
+    wait_until_blocking("the change to take effect", || {
+        producer.code("POST /subjects/orders-value/versions", &order) == 200
+    });
     producer.ok("PUT /config/orders-key", &json!({"alias": "Secret"}));
 
     let by_id = |id: i32| format!("GET /schemas/ids/{id}");

@@ -3,9 +3,9 @@
 use std::{collections::BTreeSet, sync::Barrier, thread};
 
 use serde_json::{Value, json};
-use testkit::{RegistryClient, with_registry};
+use testkit::{RegistryClient, wait_until_blocking, with_registry};
 
-use super::{NO_BODY, eventually, record, referrer, start};
+use super::{NO_BODY, record, referrer, start};
 use crate::two_gateways::{Second, any_port};
 
 /// Sends the requests at the same time, alternating between the gateways.
@@ -72,6 +72,6 @@ async fn another_gateway_sees_a_new_id_immediately_and_a_deletion_soon() {
     assert_eq!(other.get("/schemas/ids/1"), registry.get("/schemas/ids/1"));
     registry.delete("/subjects/a");
     registry.delete("/subjects/a?permanent=true");
-    eventually(|| other.code("GET /schemas/ids/1", NO_BODY) == 40403);
+    wait_until_blocking("the change to take effect", || other.code("GET /schemas/ids/1", NO_BODY) == 40403);
     second.kill();
 }

@@ -3,9 +3,9 @@
 use local_postgres::StopMode;
 use serde_json::json;
 use store::SchemaProfile;
-use testkit::{TestDatabase, TestGateway, with_registry};
+use testkit::{TestDatabase, TestGateway, wait_until_blocking, with_registry};
 
-use super::{NO_BODY, eventually, record, start, with};
+use super::{NO_BODY, record, start, with};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cached_ids_are_served_during_an_outage() {
@@ -25,7 +25,9 @@ async fn cached_ids_are_served_during_an_outage() {
     }
 
     server.restart().unwrap();
-    eventually(|| registry.code("POST /subjects/new/versions", &record("New", &[])) == 200);
+    wait_until_blocking("the change to take effect", || {
+        registry.code("POST /subjects/new/versions", &record("New", &[])) == 200
+    });
     assert!(registry.register("new", &record("New", &[])) > 50_000_000, "at least the seconds since 2025");
 }
 
