@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use sqlx::{Connection, PgConnection, Row};
 use store::{Append, AppendError, Appended, Offset, PartitionKey, StorageFormat};
-use testkit::TestDatabase;
+use testkit::{PATIENCE, TestDatabase, Wait, wait_until};
 use tokio::time::timeout;
 
 use crate::{
@@ -48,13 +48,13 @@ async fn requests_that_wait_together_are_written_together() {
 async fn a_small_append_waits_for_no_delayed_acknowledgement() {
     let database = TestDatabase::new().await;
     let log = Log::create(&database, 1).await;
-    let mut fastest = Duration::MAX;
-    for _ in 0..30 {
+    // Linux delays an acknowledgement by 40 ms, so with that fault no append is this quick.
+    wait_until("an append within 30 ms", async || {
         let started = Instant::now();
         log.append(0, plain(&["x"])).await.unwrap();
-        fastest = fastest.min(started.elapsed());
-    }
-    assert!(fastest < Duration::from_millis(30), "the fastest of 30 took {fastest:?}; Linux delays by 40 ms");
+        started.elapsed() < Duration::from_millis(30)
+    })
+    .await;
 }
 
 /// Transactions that wrote to the message table, by their rows' xmin.
@@ -154,21 +154,18 @@ async fn remove_rows(database: &TestDatabase) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_partition_whose_lock_is_taken_does_not_hold_up_the_others() {
     let database = TestDatabase::new().await;
-    let log = Log::create(&database, 3).await;
-    for partition in 0..3 {
-        log.append(partition, plain(&["first"])).await.unwrap();
-    }
+    let log = crate::locked::log_without_timeouts(&database, 3, |_| {}).await;
     let mut connection = database.connection().await;
     let mut holder = connection.begin().await.unwrap();
     take_lock(&mut holder, log.key(1)).await;
 
     let blocked = log.queue(1, plain(&["late"]));
     for _ in 0..20 {
-        timeout(Duration::from_secs(5), log.append(0, plain(&["x"]))).await.expect("not held up").unwrap();
-        timeout(Duration::from_secs(5), log.append(2, plain(&["x"]))).await.expect("not held up").unwrap();
+        timeout(PATIENCE, log.append(0, plain(&["x"]))).await.expect("not held up").unwrap();
+        timeout(PATIENCE, log.append(2, plain(&["x"]))).await.expect("not held up").unwrap();
     }
     holder.rollback().await.unwrap();
-    assert_eq!(timeout(Duration::from_secs(5), blocked).await.expect("its turn").unwrap().unwrap(), at(1));
+    assert_eq!(timeout(PATIENCE, blocked).await.expect("its turn").unwrap().unwrap(), at(1));
 }
 
 pub(crate) async fn take_lock(connection: &mut PgConnection, partition: PartitionKey) {
@@ -197,10 +194,10 @@ async fn unsorted_pgqueue_batches_beside_group_commits() {
     }
     let ours: Vec<_> = (0..600).map(|i| log.queue(i % 2, plain(&["ours"]))).collect();
     for reply in ours {
-        timeout(Duration::from_secs(60), reply).await.expect("no deadlock left standing").unwrap().unwrap();
+        timeout(PATIENCE, reply).await.expect("no deadlock left standing").unwrap().unwrap();
     }
     for peer in peers {
-        timeout(Duration::from_secs(60), peer).await.expect("no deadlock left standing").unwrap();
+        timeout(PATIENCE, peer).await.expect("no deadlock left standing").unwrap();
     }
     for partition in 0..2 {
         let seqs = log.seqs(partition).await;
@@ -330,16 +327,14 @@ async fn postgres_goes_away_and_comes_back() {
     let log = Log::create(&database, 1).await;
     log.append(0, plain(&["before"])).await.unwrap();
     database.server().stop(local_postgres::StopMode::Immediate).unwrap();
-    let down = timeout(Duration::from_secs(30), log.append(0, plain(&["lost"]))).await.expect("an answer");
+    let down = timeout(PATIENCE, log.append(0, plain(&["lost"]))).await.expect("an answer");
     assert!(matches!(&down, Err(AppendError::Store(error)) if error.is_retriable()), "{down:?}");
     database.server().restart().unwrap();
-    let recovered = async {
-        while let Err(error) = log.append(0, plain(&["after"])).await {
-            assert!(matches!(&error, AppendError::Store(error) if error.is_retriable()), "{error}");
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-    };
-    timeout(Duration::from_secs(30), recovered).await.expect("recovers by itself");
+    let wait = Wait::start();
+    while let Err(error) = log.append(0, plain(&["after"])).await {
+        assert!(matches!(&error, AppendError::Store(error) if error.is_retriable()), "{error}");
+        wait.pause(error).await;
+    }
     assert_eq!(log.values(0).await, ["before", "after"]);
 }
 
@@ -354,7 +349,7 @@ async fn closing_writes_what_is_queued_and_refuses_the_rest() {
     for reply in queued {
         reply.await.unwrap().unwrap();
     }
-    while let Some(ended) = timeout(Duration::from_secs(10), log.writers.join_next()).await.expect("writers end") {
+    while let Some(ended) = timeout(PATIENCE, log.writers.join_next()).await.expect("writers end") {
         ended.unwrap();
     }
     assert_eq!(log.values(0).await.len(), 50);

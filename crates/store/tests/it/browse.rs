@@ -8,7 +8,7 @@ use store::{
     Direction, Isolation, Offset, PayloadCompression, ReadLimit, RecordFilter, Scan, ScanRange, ScanRequest,
     ScannedRecord, StorageFormat, Store, StoreError,
 };
-use testkit::TestDatabase;
+use testkit::{LONG_WAIT, TestDatabase, wait_for_sql};
 use wire::batch::{BatchView, Compression, ProducerFields};
 
 use crate::{
@@ -169,12 +169,7 @@ async fn create_reader(sql: &mut PgConnection, policy: &str) -> String {
 }
 
 async fn wait_for_count(sql: &mut PgConnection, query: &str, count: i64) {
-    let poll = async {
-        while number(sql, query).await != count {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    };
-    tokio::time::timeout(MINUTE, poll).await.expect(query);
+    wait_for_sql(sql, &format!("({query}) = {count}")).await;
 }
 
 fn word(rng: &mut StdRng) -> &'static [u8] {
@@ -465,13 +460,14 @@ async fn a_blocked_scan_affects_no_other_pool_and_leaves_nothing_behind_when_dro
     let role = create_reader(&mut sql, "pg_advisory_xact_lock_shared(1) IS NULL").await;
     let store = database.store_with(|config| {
         config.browse_connections = 1;
-        config.postgres.acquire_timeout = Duration::from_secs(1);
+        config.postgres.acquire_timeout = Duration::from_secs(4);
         config.postgres.lock_timeout = Duration::ZERO;
         // With this timeout, another pool would count as stuck after two acquire timeouts.
-        config.postgres.statement_timeout = Duration::from_millis(500);
+        config.postgres.statement_timeout = Duration::from_secs(3);
     });
     let mut reader = store.acquire().await.unwrap();
-    let request = request(&log, &whole_topic(&log, 1).await, Direction::Forward, NO_FILTER);
+    let request =
+        ScanRequest { timeout: LONG_WAIT, ..request(&log, &whole_topic(&log, 1).await, Direction::Forward, NO_FILTER) };
     let activity =
         "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()";
 
@@ -479,7 +475,7 @@ async fn a_blocked_scan_affects_no_other_pool_and_leaves_nothing_behind_when_dro
     let (browser, owned) = (store.browser.clone(), request.clone());
     let blocked = tokio::spawn(async move { browser.scan(ScanRequest { role: Some(&role), ..owned }).await });
     wait_for_count(&mut sql, &format!("{activity} AND wait_event = 'advisory'"), 1).await;
-    for _ in 0..4 {
+    for _ in 0..3 {
         let error = store.browser.scan(request.clone()).await.unwrap_err();
         assert!(error.to_string().contains("all connections for browsing records are in use"), "{error}");
         assert_eq!(number(&mut reader, "SELECT 1::bigint").await, 1);

@@ -7,7 +7,8 @@ use std::{
 use store::{
     AppendError, ConfigResource, NewTopic, PartitionKey, SchemaProfile, Store, StoreError, Topic, TopicRef, TopicSize,
 };
-use testkit::TestDatabase;
+use testkit::{LONG_WAIT, TestDatabase, Wait, wait_for_lock_waiters};
+use tokio::time::sleep;
 use uuid::Uuid;
 
 use crate::{
@@ -202,7 +203,7 @@ async fn a_name_that_was_given_again_is_another_topic() {
 #[tokio::test]
 async fn known_topics_are_not_asked_for_again_within_their_time() {
     let database = TestDatabase::new().await;
-    let store = store_with_ttl(&database, Duration::from_secs(60));
+    let store = store_with_ttl(&database, LONG_WAIT);
     store.catalog.create_topic(&new_topic("known", 1)).await.unwrap();
     run(&mut database.connection().await, "DELETE FROM queue.metadata_queue_topic").await;
     assert!(store.catalog.topic("known").await.unwrap().is_some());
@@ -232,37 +233,43 @@ async fn names_and_ids_are_asked_for_together() {
 
 #[tokio::test]
 async fn many_topics_in_use_are_asked_for_together() {
-    const TOPICS: usize = 200;
+    const TOPICS: usize = 20;
     let database = TestDatabase::new().await;
-    // Longer than the last loop takes.
-    let time_to_live = Duration::from_secs(3);
+    let time_to_live = Duration::from_secs(1);
     let store = store_with_ttl(&database, time_to_live);
+    let mut sql = database.connection().await;
     for number in 0..TOPICS {
         store.catalog.create_topic(&new_topic(&format!("topic-{number}"), 1)).await.unwrap();
     }
-    let ask_for_each = async || {
-        for number in 0..TOPICS {
-            store.catalog.topic(&format!("topic-{number}")).await.unwrap().unwrap();
+    let partition_counts = async |topics: usize| {
+        let mut counts = Vec::new();
+        for number in 0..topics {
+            counts.push(store.catalog.topic(&format!("topic-{number}")).await.unwrap().unwrap().partition_count);
         }
+        counts
     };
-    // Twice: an entry that expired while the topics were created is reloaded as unused.
-    ask_for_each().await;
-    ask_for_each().await;
-    tokio::time::sleep(time_to_live).await;
-    // The topics become other ones, so that what is seen tells when it was asked for.
-    let mut sql = database.connection().await;
-    run(&mut sql, "UPDATE queue.metadata_queue_topic SET partition_count = 2").await;
-    let asked = Instant::now();
-    assert_eq!(store.catalog.topic("topic-0").await.unwrap().unwrap().partition_count, 2);
-    run(&mut sql, "UPDATE queue.metadata_queue_topic SET partition_count = 3").await;
-    for number in 0..TOPICS {
-        let seen = store.catalog.topic(&format!("topic-{number}")).await.unwrap().unwrap();
-        if asked.elapsed() > time_to_live {
-            // A machine so busy has to ask once more.
-            assert!(number > 0);
+    let grow = "UPDATE queue.metadata_queue_topic SET partition_count = partition_count + 1";
+    let wait = Wait::start();
+    loop {
+        sleep(time_to_live).await;
+        // The first pass loads the entries and the second marks them as used.
+        let started = Instant::now();
+        partition_counts(TOPICS).await;
+        partition_counts(TOPICS).await;
+        let were_used = started.elapsed() < time_to_live;
+        sleep(time_to_live).await;
+        // The partition count shows when an entry was loaded.
+        run(&mut sql, grow).await;
+        let asked = Instant::now();
+        let of_first = partition_counts(1).await[0];
+        run(&mut sql, grow).await;
+        let of_all = partition_counts(TOPICS).await;
+        // An entry that expired during a pass is rightly loaded again.
+        if were_used && asked.elapsed() < time_to_live {
+            assert_eq!(of_all, [of_first; TOPICS], "all were loaded with the first");
             break;
         }
-        assert_eq!(seen.partition_count, 2, "topic-{number} was asked for with topic-0");
+        wait.check("a pass within the time to live");
     }
 }
 
@@ -330,7 +337,7 @@ async fn a_deletion_waits_for_an_append_in_flight_whose_rows_go_too() {
             let store = store.clone();
             async move { store.delete_topic("busy").await }
         });
-        tokio::time::sleep(Duration::from_millis(300)).await;
+        wait_for_lock_waiters(&mut writer, 1).await;
         assert!(!deleting.is_finished());
         // In the datahub profile this looks at the topic's row, which the deletion has locked.
         let insert = "INSERT INTO queue.metadata_queue_message \

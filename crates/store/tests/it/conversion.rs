@@ -232,9 +232,10 @@ async fn what_another_gateway_still_writes_in_the_old_format_is_converted_too() 
     let database = TestDatabase::new().await;
     let mut log = Log::create(&database, 1).await;
     log.format = StorageFormat::Batches;
-    let convert = log.store.conversion.convert(log.topic_id, StorageFormat::Rows, None);
+    let converting = database.store_with(|config| config.catalog_ttl = Duration::from_secs(3));
+    let convert = converting.conversion.convert(log.topic_id, StorageFormat::Rows, None);
     let write = async {
-        // Until it has to have heard of it.
+        // Within the time that a gateway may take to notice the new format.
         let until = Instant::now() + log.store.config().catalog_ttl;
         let mut written = 0;
         while Instant::now() < until {

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use sqlx::PgConnection;
 use store::{LiveGroup, NewOffset, PartitionKey, Registration, SlotLease, Store, StoredGroup};
-use testkit::TestDatabase;
+use testkit::{LONG_WAIT, TestDatabase};
 
 use crate::{
     offsets::{all, at, commit, create},
@@ -83,8 +83,7 @@ async fn offsets_of_topics_that_no_member_needs_expire_by_their_commit() {
     let store = database.store();
     let topics = [create(store, "read", 1).await, create(store, "left", 1).await];
     let instance = uuid::Uuid::new_v4();
-    let slots: Vec<SlotLease> =
-        store.cluster.keep_slots(instance, Duration::from_secs(10)).await.unwrap().of(instance).collect();
+    let slots: Vec<SlotLease> = store.cluster.keep_slots(instance, LONG_WAIT).await.unwrap().of(instance).collect();
     let (mine, others) = (slots[0], slots[1]);
     let cases = cases(mine, others);
     let mut live = Vec::new();
@@ -141,7 +140,7 @@ async fn offsets_expire_when_nothing_needs_them() {
     commit(store, "explicit", partition, explicit(0)).await;
     commit(store, "later", partition, explicit(100_000)).await;
     let instance = uuid::Uuid::new_v4();
-    let slot = store.cluster.keep_slots(instance, Duration::from_secs(10)).await.unwrap().of(instance).next().unwrap();
+    let slot = store.cluster.keep_slots(instance, LONG_WAIT).await.unwrap().of(instance).next().unwrap();
     for (group_id, has_members) in [("members", true), ("emptied", false)] {
         save(store, group_id, 1, has_members, slot).await;
     }

@@ -2,7 +2,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use sqlx::Connection;
 use store::{DeletedGroup, OffsetCommit, PartitionKey, Registration, SlotLease, Store, StoredGroup};
-use testkit::TestDatabase;
+use testkit::{LONG_WAIT, TestDatabase, wait_for_lock_waiters};
 use uuid::Uuid;
 
 use crate::{
@@ -12,7 +12,7 @@ use crate::{
     run,
 };
 
-const LEASE: Duration = Duration::from_secs(10);
+const LEASE: Duration = LONG_WAIT;
 
 fn group(id: &str, generation: i32) -> StoredGroup {
     StoredGroup {
@@ -96,12 +96,7 @@ async fn a_save_that_meets_a_take_over_is_refused() {
         let store = store.clone();
         async move { store.groups.save_group(&group("g", 1), slots[0]).await }
     });
-    let waiting =
-        "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()";
-    let mut sql = database.connection().await;
-    while number(&mut sql, waiting).await == 0 {
-        tokio::task::yield_now().await;
-    }
+    wait_for_lock_waiters(&mut transaction, 1).await;
     transaction.commit().await.unwrap();
     assert!(!saving.await.unwrap().unwrap());
     assert!(store.groups.load_groups(&[0]).await.unwrap().is_empty());

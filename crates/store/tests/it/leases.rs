@@ -1,7 +1,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use store::{Committed, OffsetCommit, PartitionHold, PartitionKey, SlotLease, Store};
-use testkit::TestDatabase;
+use testkit::{TestDatabase, Wait, wait_for_sql};
 
 use crate::{
     number,
@@ -10,7 +10,7 @@ use crate::{
     run, texts,
 };
 
-const TIMEOUT: Duration = Duration::from_secs(45);
+const TIMEOUT: Duration = Duration::from_secs(4_500);
 const LEASE: &str = "queue.metadata_queue_message_group_lease";
 const PARTITION_LEASE: &str = "queue.metadata_queue_kafka_partition_lease";
 
@@ -83,15 +83,11 @@ async fn the_worker_goes_on_when_the_lease_has_run_out() {
     enqueue(&mut sql, partition, 1, &[5]).await;
     store
         .groups
-        .hold_partitions(&[PartitionHold { duration: Duration::from_secs(1), ..owned(partition) }])
+        .hold_partitions(&[PartitionHold { duration: Duration::from_millis(100), ..owned(partition) }])
         .await
         .unwrap();
     let mut worker = Worker::new(&database, "g").await;
-    let still = format!("SELECT count(*) FROM {PARTITION_LEASE} WHERE locked_until > clock_timestamp()");
-    while number(&mut sql, &still).await == 1 {
-        // Who is refused tries again, as pgQueue's worker does.
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
+    wait_for_sql(&mut sql, &format!("locked_until < now() FROM {PARTITION_LEASE}")).await;
     assert_eq!(seqs(&worker.receive(partition, 60.0).await), [1]);
 }
 
@@ -171,7 +167,8 @@ async fn leases_are_renewed_in_time_taken_over_at_once_and_forgotten_in_the_end(
     let partition = PartitionKey::new(create(store, "t", 1).await.id, 0);
     let mut sql = database.connection().await;
     let set_left = |left: &str| format!("UPDATE {PARTITION_LEASE} SET locked_until = now() + interval '{left}'");
-    let state = format!("SELECT lock_owner || ' ' || (locked_until > now() + interval '40 s') FROM {PARTITION_LEASE}");
+    let state =
+        format!("SELECT lock_owner || ' ' || (locked_until > now() + interval '4000 s') FROM {PARTITION_LEASE}");
     let first = owned(partition);
     let next = PartitionHold { member_id: "next", ..first };
     store.groups.renew_partitions(&[first]).await.unwrap();
@@ -181,7 +178,7 @@ async fn leases_are_renewed_in_time_taken_over_at_once_and_forgotten_in_the_end(
     let before = number(&mut sql, &version).await;
     store.groups.renew_partitions(&[first]).await.unwrap();
     assert_eq!(number(&mut sql, &version).await, before, "much is left");
-    run(&mut sql, &set_left("33 s")).await;
+    run(&mut sql, &set_left("3300 s")).await;
     store.groups.renew_partitions(&[next]).await.unwrap();
     assert_eq!(texts(&mut sql, &state).await, ["g:m false"], "another member's");
     store.groups.renew_partitions(&[first]).await.unwrap();
@@ -271,6 +268,9 @@ async fn the_group_is_handed_over_in_both_directions_under_load() {
         let partition = PartitionKey::new(create(&store, "t", 1).await.id, 0);
         let mut sql = database.connection().await;
         enqueue(&mut sql, partition, 1, &[5; RECORDS as usize]).await;
+        let mut reader = Worker::new(&database, "g").await;
+        // The member has the first turn.
+        store.groups.hold_partitions(&[owned(partition)]).await.unwrap();
         let mut workers = Vec::new();
         for _ in 0..2 {
             let mut worker = Worker::new(&database, "g").await;
@@ -293,7 +293,6 @@ async fn the_group_is_handed_over_in_both_directions_under_load() {
             }));
         }
         let mut processed: Vec<i64> = Vec::new();
-        let mut reader = Worker::new(&database, "g").await;
         while reader.offset(partition).await < RECORDS {
             store.groups.hold_partitions(&[owned(partition)]).await.unwrap();
             // A worker's transaction that began before may still lease; what it has it acknowledges.
@@ -311,7 +310,10 @@ async fn the_group_is_handed_over_in_both_directions_under_load() {
                 commit(&store, partition, done).await;
             }
             release(&store, "g").await;
-            tokio::time::sleep(Duration::from_millis(1)).await;
+            let wait = Wait::start();
+            while reader.offset(partition).await < (start + 8).min(RECORDS) {
+                wait.check("a turn of the workers");
+            }
         }
         let by_kafka = processed.len();
         for worker in workers {

@@ -1,15 +1,12 @@
 //! Others hold locks for long: whoever does not need them goes on.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::future::join_all;
 use sqlx::PgConnection;
 use store::{AppendError, Appended, Store, StoreConfig};
-use testkit::TestDatabase;
-use tokio::{
-    task::JoinSet,
-    time::{sleep, timeout},
-};
+use testkit::{LONG_WAIT, PATIENCE, TestDatabase, Wait, wait_for_lock_waiters};
+use tokio::{task::JoinSet, time::timeout};
 
 use crate::{
     number,
@@ -17,9 +14,6 @@ use crate::{
     records::{Log, idempotent, plain},
     run,
 };
-
-/// What is not held up is done by then.
-const PROMPT: Duration = Duration::from_secs(2);
 
 /// A transaction in which somebody holds the locks of partitions.
 async fn hold(database: &TestDatabase, log: &Log, partitions: &[i32]) -> PgConnection {
@@ -29,17 +23,6 @@ async fn hold(database: &TestDatabase, log: &Log, partitions: &[i32]) -> PgConne
         run(&mut holder, &format!("SELECT pg_advisory_xact_lock({})", log.key(*partition).lock_key())).await;
     }
     holder
-}
-
-/// Returns when so many sessions of the database wait for locks.
-async fn until_waiting(sql: &mut PgConnection, sessions: i64) {
-    let waiting =
-        "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
-    let start = Instant::now();
-    while number(sql, waiting).await < sessions {
-        assert!(start.elapsed() < Duration::from_secs(10), "nobody waits");
-        sleep(Duration::from_millis(5)).await;
-    }
 }
 
 async fn log_with(database: &TestDatabase, partitions: i32, change: impl FnOnce(&mut StoreConfig)) -> Log {
@@ -52,24 +35,49 @@ async fn log_with(database: &TestDatabase, partitions: i32, change: impl FnOnce(
     log
 }
 
+/// No timeout ends a wait, so an operation that completes was not held up.
+pub async fn log_without_timeouts(
+    database: &TestDatabase,
+    partitions: i32,
+    change: impl FnOnce(&mut StoreConfig),
+) -> Log {
+    let log = log_with(database, partitions, |config| {
+        config.append.append_timeout = LONG_WAIT;
+        config.postgres.acquire_timeout = LONG_WAIT;
+        config.postgres.lock_timeout = LONG_WAIT;
+        config.postgres.statement_timeout = LONG_WAIT;
+        change(config);
+    })
+    .await;
+    log.store.log.give_up_locks_after(LONG_WAIT);
+    log
+}
+
+/// An append to a locked partition fails after a moment. Other appends keep their timeout.
+async fn log_with_short_lock_limit(database: &TestDatabase) -> Log {
+    let log = log_with(database, 1, |_| {}).await;
+    log.store.log.give_up_locks_after(Duration::from_millis(300));
+    log
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn partitions_that_somebody_has_locked_stop_no_writer_of_others() {
     for writers in [1, 2] {
         let database = TestDatabase::new().await;
         let mut sql = database.connection().await;
-        let log = log_with(&database, 8, |config| config.append.append_writers = writers).await;
+        let log = log_without_timeouts(&database, 8, |config| config.append.append_writers = writers).await;
         let holder = hold(&database, &log, &[1, 2, 3, 4]).await;
         let mut locked = vec![log.queue(1, plain(&["late"]))];
-        until_waiting(&mut sql, 1).await;
+        wait_for_lock_waiters(&mut sql, 1).await;
         locked.extend([2, 3, 4].map(|partition| log.queue(partition, plain(&["late"]))));
         for _ in 0..20 {
             for partition in [0, 5, 6, 7] {
-                let appended = timeout(PROMPT, log.append(partition, plain(&["x"]))).await;
+                let appended = timeout(PATIENCE, log.append(partition, plain(&["x"]))).await;
                 appended.expect("others go on").unwrap();
             }
         }
         drop(holder);
-        for reply in timeout(PROMPT, join_all(locked)).await.expect("their turn") {
+        for reply in timeout(PATIENCE, join_all(locked)).await.expect("their turn") {
             assert_eq!(reply.unwrap().unwrap().base_offset.get(), 1, "with {writers} writers");
         }
     }
@@ -79,25 +87,25 @@ async fn partitions_that_somebody_has_locked_stop_no_writer_of_others() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_partition_that_is_free_again_passes_those_that_are_not() {
     let database = TestDatabase::new().await;
-    let log = log_with(&database, 30, |_| {}).await;
+    let log = log_without_timeouts(&database, 30, |_| {}).await;
     let _holder = hold(&database, &log, &(1..30).collect::<Vec<_>>()).await;
     let briefly = hold(&database, &log, &[0]).await;
     let locked: Vec<_> = (0..30).map(|partition| log.queue(partition, plain(&["late"]))).collect();
-    until_waiting(&mut database.connection().await, 1).await;
+    wait_for_lock_waiters(&mut database.connection().await, 1).await;
     drop(briefly);
     let first = locked.into_iter().next().unwrap();
-    timeout(Duration::from_secs(4), first).await.expect("its turn").unwrap().unwrap();
+    timeout(PATIENCE, first).await.expect("its turn").unwrap().unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn producers_of_a_partition_that_stays_locked_are_told_to_try_again() {
     let database = TestDatabase::new().await;
-    let log = log_with(&database, 1, |config| config.append.append_timeout = Duration::from_secs(2)).await;
-    let holder = hold(&database, &log, &[0]).await;
-    let refused = timeout(Duration::from_secs(10), log.append(0, plain(&["x"]))).await.expect("an answer");
+    let log = log_with_short_lock_limit(&database).await;
+    let mut holder = hold(&database, &log, &[0]).await;
+    let refused = timeout(PATIENCE, log.append(0, plain(&["x"]))).await.expect("an answer");
     assert!(is_retriable(&refused), "{refused:?}");
-    drop(holder);
-    let appended = timeout(PROMPT, log.append(0, plain(&["y"]))).await.expect("free again").unwrap();
+    run(&mut holder, "ROLLBACK").await;
+    let appended = timeout(PATIENCE, log.append(0, plain(&["y"]))).await.expect("free again").unwrap();
     assert_eq!(appended.base_offset.get(), 1, "what was refused is not written");
 }
 
@@ -106,16 +114,16 @@ async fn producers_of_a_partition_that_stays_locked_are_told_to_try_again() {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_an_idempotent_producer_sent_behind_it_is_to_be_tried_again_as_well() {
     let database = TestDatabase::new().await;
-    let log = log_with(&database, 1, |config| config.append.append_timeout = Duration::from_secs(1)).await;
+    let log = log_with_short_lock_limit(&database).await;
     // Producer 7 has written before, producer 8 has not.
     log.append(0, idempotent(7, 0, 0, &["before"])).await.unwrap();
-    let holder = hold(&database, &log, &[0]).await;
+    let mut holder = hold(&database, &log, &[0]).await;
     let first = [(7, 1), (8, 0)];
     let refused = first.map(|(producer, sequence)| log.queue(0, idempotent(producer, 0, sequence, &["x"])));
     for reply in refused {
         assert!(is_retriable(&reply.await.unwrap()));
     }
-    drop(holder);
+    run(&mut holder, "ROLLBACK").await;
     for (producer, sequence) in first {
         let behind = || log.append(0, idempotent(producer, 0, sequence + 1, &["behind"]));
         let answer = behind().await;
@@ -135,7 +143,7 @@ fn is_retriable(answer: &Result<Appended, AppendError>) -> bool {
 #[tokio::test(flavor = "multi_thread")]
 async fn commits_that_wait_for_a_table_take_no_connection_of_fetches_and_appends() {
     let database = TestDatabase::new().await;
-    let log = log_with(&database, 1, |_| {}).await;
+    let log = log_without_timeouts(&database, 1, |_| {}).await;
     let mut holder = database.connection().await;
     run(&mut holder, "BEGIN; LOCK TABLE queue.metadata_queue_consumer_offset").await;
     let commits: Vec<_> = (0..20)
@@ -144,15 +152,14 @@ async fn commits_that_wait_for_a_table_take_no_connection_of_fetches_and_appends
             tokio::spawn(async move { commit(&store, &format!("g{group}"), partition, at(1)).await })
         })
         .collect();
-    until_waiting(&mut database.connection().await, 6).await;
+    wait_for_lock_waiters(&mut database.connection().await, 6).await;
     for _ in 0..10 {
-        sleep(Duration::from_millis(20)).await;
         let read = async {
             log.store.log.ends(&[log.key(0)]).await.unwrap();
             log.store.catalog.all_topics().await.unwrap();
             log.append(0, plain(&["x"])).await.unwrap();
         };
-        timeout(PROMPT, read).await.expect("a connection is free");
+        timeout(PATIENCE, read).await.expect("a connection is free");
     }
     run(&mut holder, "COMMIT").await;
     for commit in join_all(commits).await {
@@ -163,34 +170,32 @@ async fn commits_that_wait_for_a_table_take_no_connection_of_fetches_and_appends
 /// Requests that have waited for a connection in vain do not make the others believe that the server is down.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pool_whose_connections_all_wait_keeps_nobody_from_the_others() {
-    // Enough to open a connection on a busy machine.
-    const WAIT: Duration = Duration::from_millis(1500);
     let database = TestDatabase::new().await;
-    let log = log_with(&database, 1, |config| config.postgres.acquire_timeout = WAIT).await;
+    let log = log_with(&database, 1, |config| {
+        (config.postgres.lock_timeout, config.postgres.statement_timeout) = (LONG_WAIT, LONG_WAIT);
+    })
+    .await;
     let mut holder = database.connection().await;
     run(&mut holder, "BEGIN; LOCK TABLE queue.metadata_queue_consumer_offset").await;
-    let askers: JoinSet<()> = (0..20)
-        .map(|_| {
-            let store = log.store.clone();
-            async move {
-                loop {
-                    let _ = store.groups.groups_with_offsets().await; // waits for a connection, or for the table
-                    sleep(WAIT / 30).await;
-                }
-            }
-        })
-        .collect();
-    until_waiting(&mut database.connection().await, 6).await;
-    for _ in 0..2 {
-        // All the while nobody but the gateway's sign of life has a connection.
-        let quiet = Instant::now();
-        while quiet.elapsed() < 2 * WAIT {
-            log.store.cluster.live_nodes(Duration::from_secs(1)).await.unwrap();
-            sleep(WAIT / 6).await;
-        }
-        log.store.log.ends(&[log.key(0)]).await.unwrap();
+    let connections = log.store.pools().iter().find(|pool| pool.name == "coordination").unwrap().max;
+    let mut blocked = JoinSet::new();
+    for waiting in 1..=connections {
+        let store = log.store.clone();
+        blocked.spawn(async move { store.groups.groups_with_offsets().await });
+        wait_for_lock_waiters(&mut holder, waiting.into()).await;
     }
-    drop(askers);
+    // During the whole acquire timeout, only the gateway's heartbeat gets a connection.
+    let in_vain = log.store.groups.groups_with_offsets();
+    let heartbeats = async {
+        let wait = Wait::start();
+        loop {
+            log.store.cluster.live_nodes(Duration::from_secs(1)).await.unwrap();
+            wait.pause("the acquire timeout").await;
+        }
+    };
+    let error = tokio::select! { result = in_vain => result.unwrap_err(), () = heartbeats => unreachable!() };
+    assert!(error.to_string().contains("all connections in the pool are in use"), "{error}");
+    log.store.log.ends(&[log.key(0)]).await.unwrap();
 }
 
 /// The lock function caches the existence of the foreign key in its plan.

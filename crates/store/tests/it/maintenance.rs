@@ -2,7 +2,7 @@ use std::time::{Duration, SystemTime};
 
 use sqlx::PgConnection;
 use store::{PartitionInterval, PartitionManager, Store, StoreError};
-use testkit::TestDatabase;
+use testkit::{PATIENCE, TestDatabase};
 
 use crate::{number, run, texts};
 
@@ -221,7 +221,7 @@ async fn a_long_reader_and_a_writer_in_flight_do_not_stop_maintenance() {
     )
     .await;
     database.set_clock("pg_catalog.now() + interval '1 day'").await;
-    let made = tokio::time::timeout(Duration::from_secs(5), store.schema.ensure_time_partitions()).await;
+    let made = tokio::time::timeout(PATIENCE, store.schema.ensure_time_partitions()).await;
     assert_eq!(made.expect("waits for nobody").unwrap().created.len(), 1);
 }
 

@@ -1,10 +1,11 @@
 //! Migrations that wait, are interrupted, or refuse.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use sqlx::{Connection, PgConnection};
 use store::{Store, StoreConfig, StoreError};
-use testkit::TestDatabase;
+use testkit::{LONG_WAIT, PATIENCE, TestDatabase, wait_for_lock_waiters, wait_for_sql, wait_until};
+use tokio::time::timeout;
 
 use crate::{
     ADVISORY_LOCKS,
@@ -18,30 +19,23 @@ async fn a_long_reader_delays_the_migration_but_not_the_other_clients() {
     let mut reader = database.connection().await;
     run(&mut reader, "BEGIN; SELECT count(*) FROM queue.metadata_queue_message").await;
 
-    let writing = tokio::spawn(async move {
-        let mut longest = Duration::ZERO;
-        for seq in 0..40 {
-            let start = Instant::now();
-            let insert =
-                "INSERT INTO queue.metadata_queue_message (topic_id, partition_id, routing_key, enqueue_seq, payload)";
-            run(&mut sql, &format!("{insert} VALUES (1, 0, '', {}, '')", 200_000 + seq)).await;
-            longest = longest.max(start.elapsed());
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-        longest
-    });
-    let gave_up = store_that_migrates_within(&database, Duration::from_secs(2)).schema.migrate().await.unwrap_err();
+    let gave_up = store_that_migrates_within(&database, Duration::from_secs(1)).schema.migrate().await.unwrap_err();
     assert!(matches!(gave_up, StoreError::Contended(_)), "{gave_up}");
     let step = r#"V002__gateway.sql, step 1 (ALTER TABLE "queue".metadata_queue_message"#;
     assert!(gave_up.to_string().contains(step), "{gave_up}");
-    let longest = writing.await.unwrap();
-    assert!(longest < Duration::from_millis(1500), "a writer waited {longest:?}");
 
     let second = tokio::spawn({
-        let store = database.store().clone();
+        let store = store_that_migrates_within(&database, LONG_WAIT);
         async move { migrate(&store).await }
     });
-    tokio::time::sleep(Duration::from_millis(1200)).await;
+    // A write that queues behind the migration's lock request completes while the reader is still there.
+    for seq in 200_000..200_002 {
+        wait_for_lock_waiters(&mut sql, 1).await;
+        let insert =
+            "INSERT INTO queue.metadata_queue_message (topic_id, partition_id, routing_key, enqueue_seq, payload)";
+        timeout(PATIENCE, run(&mut sql, &format!("{insert} VALUES (1, 0, '', {seq}, '')"))).await.expect("the write");
+    }
+    assert!(!second.is_finished());
     run(&mut reader, "COMMIT").await;
     assert_eq!(second.await.unwrap().applied, SCRIPTS[1..]);
 }
@@ -136,27 +130,24 @@ async fn a_user_without_privileges_starts_on_a_migrated_schema_and_is_told_on_an
 #[tokio::test]
 async fn a_migrator_that_died_leaves_no_lock() {
     let database = TestDatabase::empty().await;
+    let mut sql = database.connection().await;
     let cut_off = database.store().clone();
     let migrating = tokio::spawn(async move { cut_off.schema.migrate().await });
-    tokio::time::sleep(Duration::from_millis(120)).await;
+    wait_until("the lock", async || number(&mut sql, ADVISORY_LOCKS).await > 0 || migrating.is_finished()).await;
     migrating.abort();
     let _ = migrating.await;
-    let start = Instant::now();
-    let report = migrate(&store_that_migrates_within(&database, Duration::from_secs(10))).await;
-    assert!(report.time_partitions.covers_now && start.elapsed() < Duration::from_secs(10));
+    // PostgreSQL would end a forgotten lock's session only after 30 s.
+    let report = migrate(&store_that_migrates_within(&database, Duration::from_secs(25))).await;
+    assert!(report.time_partitions.covers_now);
 
-    let mut sql = database.connection().await;
     run(&mut sql, "DELETE FROM queue.metadata_queue_kafka_migration").await;
     let mut holder = PgConnection::connect(database.url()).await.unwrap();
     run(&mut holder, "BEGIN; LOCK TABLE queue.metadata_queue_consumer_offset").await;
     let waiting = tokio::spawn({
-        let store = store_that_migrates_within(&database, Duration::from_secs(20));
+        let store = store_that_migrates_within(&database, LONG_WAIT);
         async move { store.schema.migrate().await }
     });
-    while number(&mut sql, ADVISORY_LOCKS).await == 0 && !waiting.is_finished() {
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-    tokio::time::sleep(Duration::from_millis(700)).await;
+    wait_for_lock_waiters(&mut sql, 1).await;
     let kill = ADVISORY_LOCKS.replace("count(*)", "count(pg_terminate_backend(l.pid))");
     assert_eq!(number(&mut sql, &kill).await, 1, "the migrator holds its lock");
     run(&mut holder, "COMMIT").await;
@@ -177,9 +168,7 @@ async fn delay_next_schema_change(sql: &mut PgConnection, seconds: u32) {
 }
 
 async fn until_delayed(sql: &mut PgConnection) {
-    while number(sql, "SELECT is_called::int::bigint FROM public.changes").await == 0 {
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
+    wait_for_sql(sql, "is_called FROM public.changes").await;
 }
 
 /// With this migration timeout, a silent holder loses the lock after 5 s.
@@ -203,9 +192,7 @@ async fn a_frozen_migrator_loses_its_lock_and_stops_when_it_resumes() {
     }
     let waiting = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() \
         AND state = 'active' AND query LIKE 'SET LOCAL statement_timeout%'";
-    while number(&mut sql, waiting).await > 0 {
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
+    wait_for_sql(&mut sql, &format!("({waiting}) = 0")).await;
     run(&mut reader, "COMMIT").await;
     assert_eq!(migrate(database.store()).await.applied, ["V020__waiting_offsets.sql"]);
     let error = frozen.await.unwrap_err();

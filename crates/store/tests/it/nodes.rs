@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use crate::run;
 
-const LEASE: Duration = Duration::from_secs(10);
+const LEASE: Duration = Duration::from_secs(1_000);
 
 fn node(node_id: i32, port: i32) -> Node {
     Node {
@@ -39,7 +39,7 @@ async fn live_gateways_see_each_other_until_they_end_or_fall_silent() {
     assert_eq!(store.cluster.live_nodes(LEASE).await.unwrap(), [one.clone(), two.clone()]);
     let mut sql = database.connection().await;
     let silent =
-        "UPDATE queue.metadata_queue_kafka_node SET heartbeat_at = now() - interval '13 seconds' WHERE node_id = ";
+        "UPDATE queue.metadata_queue_kafka_node SET heartbeat_at = now() - interval '1300 seconds' WHERE node_id = ";
     run(&mut sql, &format!("{silent} 2")).await;
     assert_eq!(other.cluster.heartbeat_node(&one, LEASE).await.unwrap(), Heartbeat::Live(vec![one.clone()]));
     assert!(other.cluster.remove_node(1, one.instance).await.unwrap());
@@ -56,7 +56,7 @@ async fn a_node_id_is_one_live_process() {
     assert_eq!(store.cluster.heartbeat_node(&second, LEASE).await.unwrap(), Heartbeat::Conflict(first.clone()));
     assert!(!store.cluster.remove_node(1, second.instance).await.unwrap());
     let mut sql = database.connection().await;
-    let silent = "UPDATE queue.metadata_queue_kafka_node SET heartbeat_at = now() - interval '13 seconds'";
+    let silent = "UPDATE queue.metadata_queue_kafka_node SET heartbeat_at = now() - interval '1300 seconds'";
     run(&mut sql, silent).await;
     assert_eq!(store.cluster.heartbeat_node(&second, LEASE).await.unwrap(), Heartbeat::Live(vec![second.clone()]));
     assert_eq!(store.cluster.heartbeat_node(&first, LEASE).await.unwrap(), Heartbeat::Conflict(second));
@@ -117,7 +117,7 @@ async fn who_starts_waits_until_the_others_have_looked() {
     seen.await.unwrap();
     // Nor for one that is dead.
     let silent =
-        "UPDATE queue.metadata_queue_kafka_node SET heartbeat_at = now() - interval '13 seconds' WHERE node_id = 1";
+        "UPDATE queue.metadata_queue_kafka_node SET heartbeat_at = now() - interval '1300 seconds' WHERE node_id = 1";
     run(&mut database.connection().await, silent).await;
     store.cluster.seen_by_others(two.instance, LEASE).await.unwrap();
 }
@@ -159,7 +159,7 @@ async fn the_leader_epoch_rises_when_the_leaders_change_and_at_no_other_time() {
     assert_eq!(stores[1].cluster.leadership().unwrap().leaders, std::slice::from_ref(&one));
     let mut sql = database.connection().await;
     let silent =
-        "UPDATE queue.metadata_queue_kafka_node SET heartbeat_at = now() - interval '13 seconds' WHERE node_id = ";
+        "UPDATE queue.metadata_queue_kafka_node SET heartbeat_at = now() - interval '1300 seconds' WHERE node_id = ";
     run(&mut sql, &format!("{silent} 1")).await;
     one = node(1, 1002);
     stores[1].cluster.heartbeat_node(&one, LEASE).await.unwrap();

@@ -5,7 +5,7 @@ use store::{
     Committed, NewOffset, NewTopic, Offset, OffsetCommit, OffsetQuery, PartitionKey, Registration, Store, StoredOffset,
     StuckAhead, Topic,
 };
-use testkit::TestDatabase;
+use testkit::{LONG_WAIT, TestDatabase};
 
 use crate::{
     number,
@@ -43,7 +43,7 @@ async fn a_group_is_registered_with_its_first_offset_and_again_after_it_was_dele
     let store = database.store();
     let topic = create(store, "t", 1).await;
     let instance = uuid::Uuid::new_v4();
-    let slots = store.cluster.keep_slots(instance, Duration::from_secs(10)).await.unwrap();
+    let slots = store.cluster.keep_slots(instance, LONG_WAIT).await.unwrap();
     let slot = slots.of(instance).next().unwrap();
     for _ in 0..2 {
         commit(store, "g", PartitionKey::new(topic.id, 0), at(0)).await;
@@ -239,7 +239,7 @@ async fn a_commit_with_an_old_fencing_number_is_not_stored() {
     let store = database.store();
     let partition = PartitionKey::new(create(store, "t", 1).await.id, 0);
     let instance = uuid::Uuid::new_v4();
-    let slots = store.cluster.keep_slots(instance, Duration::from_secs(10)).await.unwrap();
+    let slots = store.cluster.keep_slots(instance, LONG_WAIT).await.unwrap();
     let slot = slots.of(instance).next();
     let offsets = BTreeMap::from([(partition, at(5))]);
     let commit = OffsetCommit { group: "g", offsets: &offsets, slot };

@@ -1,10 +1,8 @@
 //! Records that SQL sends within transactions of its own (storage.md D19).
 
-use std::time::Duration;
-
 use sqlx::PgConnection;
 use store::StoreError;
-use testkit::TestDatabase;
+use testkit::{PATIENCE, TestDatabase};
 use tokio::time::timeout;
 
 use crate::{
@@ -70,7 +68,7 @@ async fn fifty_open_transactions_keep_nobody_waiting() {
     let mut sql = database.connection().await;
     assert_eq!(number(&mut sql, ADVISORY_LOCKS).await, 0);
     for _ in 0..10 {
-        timeout(Duration::from_secs(5), log.append(0, plain(&["of a producer"]))).await.unwrap().unwrap();
+        timeout(PATIENCE, log.append(0, plain(&["of a producer"]))).await.unwrap().unwrap();
         empty(&log).await;
     }
     let mut expected = vec!["of a producer".to_owned(); 10];

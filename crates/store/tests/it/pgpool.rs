@@ -1,15 +1,13 @@
 //! Pgpool-II, which the gateway cannot tell from a direct connection (storage.md D16).
 
 use std::{
-    net::{TcpListener, TcpStream},
+    net::TcpStream,
     path::PathBuf,
     process::{Child, Command},
-    time::Duration,
 };
 
 use store::Store;
-use testkit::TestDatabase;
-use tokio::time::{sleep, timeout};
+use testkit::{TestDatabase, free_port, wait_until};
 
 use crate::{
     number,
@@ -28,8 +26,7 @@ impl Pgpool {
         let (password, address) =
             database.url().strip_prefix("postgres://postgres:").unwrap().split_once("@127.0.0.1:").unwrap();
         let (server_port, name) = address.split_once('/').unwrap();
-        let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-        let [port, pcp_port] = listeners.map(|listener| listener.local_addr().unwrap().port());
+        let (port, pcp_port) = (free_port(), free_port());
         let directory = std::env::temp_dir().join(format!("pgqueue-pgpool-{port}"));
         std::fs::create_dir(&directory).unwrap();
         let path = directory.display();
@@ -48,12 +45,7 @@ impl Pgpool {
         command.arg("-n").arg("-f").arg(directory.join("pgpool.conf")).arg("-F").arg(directory.join("pcp.conf"));
         let url = format!("postgres://postgres:{password}@127.0.0.1:{port}/{name}");
         let pgpool = Pgpool { child: command.spawn().unwrap(), directory, url };
-        let listening = async {
-            while TcpStream::connect(("127.0.0.1", port)).is_err() {
-                sleep(Duration::from_millis(50)).await;
-            }
-        };
-        timeout(Duration::from_secs(30), listening).await.expect("Pgpool-II listens");
+        wait_until("Pgpool-II listens", async || TcpStream::connect(("127.0.0.1", port)).is_ok()).await;
         pgpool
     }
 

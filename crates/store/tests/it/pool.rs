@@ -2,7 +2,7 @@ use std::time::{Duration, Instant};
 
 use local_postgres::StopMode;
 use store::{PostgresConfig, Store, StoreConfig, StoreError};
-use testkit::TestDatabase;
+use testkit::{PATIENCE, TestDatabase, Wait, wait_until};
 
 use crate::{
     offsets::{at, commit},
@@ -60,7 +60,10 @@ async fn a_store_that_holds_all_allowed_connections_can_read_the_limit() {
 async fn connections_are_set_up_and_never_more_than_allowed() {
     let database = TestDatabase::new().await;
     let mut log = Log::without_writers(&database, 2).await;
-    log.store = database.store_with(|config| config.postgres.db_max_connections = 6);
+    log.store = database.store_with(|config| {
+        config.postgres.db_max_connections = 6;
+        config.postgres.acquire_timeout = PATIENCE;
+    });
     log.writers = log.store.log.spawn_writers();
     let (log, store) = (&log, &log.store);
     let work = (0..60).map(|number| async move {
@@ -92,37 +95,32 @@ async fn connections_are_set_up_and_never_more_than_allowed() {
 #[tokio::test]
 async fn a_stopped_server_costs_little_time_and_its_return_is_noticed() {
     let database = TestDatabase::on_private_server().await;
-    let store = database.store_with(|config| config.postgres.acquire_timeout = Duration::from_millis(500));
+    let store = database.store();
     store.cluster.next_producer_id().await.unwrap();
     database.server().stop(StopMode::Immediate).unwrap();
 
-    let start = Instant::now();
+    let wait = Wait::start();
     // Most calls must fail without waiting for the acquire timeout.
     let (mut immediate, mut delayed) = (0, 0);
     while immediate < 20 + 4 * delayed {
-        assert!(start.elapsed() < Duration::from_secs(60), "{immediate} rounds failed at once, {delayed} waited");
+        wait.check(format!("{immediate} rounds failed at once, {delayed} waited"));
         let round = Instant::now();
         let calls = (0..20).map(|_| store.cluster.next_producer_id());
         for result in futures::future::join_all(calls).await {
             let error = result.unwrap_err();
             assert!(error.is_retriable(), "{error}");
         }
-        *if round.elapsed() < Duration::from_millis(500) { &mut immediate } else { &mut delayed } += 1;
-        tokio::time::sleep(Duration::from_millis(10)).await;
+        *if round.elapsed() < store.config().postgres.acquire_timeout { &mut immediate } else { &mut delayed } += 1;
     }
 
     database.server().restart().unwrap();
-    let back = Instant::now();
-    while store.cluster.next_producer_id().await.is_err() {
-        assert!(back.elapsed() < Duration::from_secs(8), "still away");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    wait_until("the server's return", async || store.cluster.next_producer_id().await.is_ok()).await;
 }
 
 #[tokio::test]
 async fn a_server_that_turned_read_only_is_left_and_taken_back() {
     let database = TestDatabase::on_private_server().await;
-    let store = database.store_with(|config| config.postgres.acquire_timeout = Duration::from_millis(500));
+    let store = database.store();
     store.cluster.next_producer_id().await.unwrap();
     let mut admin = database.connection().await;
     let switch = async |admin: &mut sqlx::PgConnection, value: &str| {
@@ -130,21 +128,16 @@ async fn a_server_that_turned_read_only_is_left_and_taken_back() {
         run(admin, "SELECT pg_reload_conf()").await;
     };
     switch(&mut admin, "on").await;
-    let start = Instant::now();
+    let wait = Wait::start();
     loop {
         match store.acquire().await {
             Err(error) => break assert!(error.is_retriable(), "{error}"),
-            Ok(_) => assert!(start.elapsed() < Duration::from_secs(5), "not noticed"),
+            Ok(_) => wait.pause("not noticed").await,
         }
-        tokio::time::sleep(Duration::from_millis(50)).await;
     }
     run(&mut admin, "SET default_transaction_read_only = off").await;
     switch(&mut admin, "off").await;
-    let start = Instant::now();
-    while store.cluster.next_producer_id().await.is_err() {
-        assert!(start.elapsed() < Duration::from_secs(8), "not taken back");
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
+    wait_until("the server's return", async || store.cluster.next_producer_id().await.is_ok()).await;
 }
 
 /// With an older snapshot a writer would not see what the last holder of a partition's lock has written,
@@ -190,7 +183,6 @@ async fn who_needs_a_connection_gets_one_that_others_keep_for_nothing() {
     }
     let mut config = database.config();
     config.postgres.database_url = Some(database.url_as(&role));
-    config.postgres.acquire_timeout = Duration::from_secs(1);
     log.store = Store::connect(config).unwrap();
     log.writers = log.store.log.spawn_writers();
     let all = futures::future::join_all((0..GIVEN).map(|_| log.store.acquire())).await;

@@ -3,10 +3,9 @@
 use std::time::{Duration, Instant};
 
 use local_postgres::{Settings, StopMode};
-use testkit::TestDatabase;
-use tokio::time::sleep;
+use testkit::{TestDatabase, wait_until};
 
-const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(8);
+const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(16);
 
 /// After a failed attempt to connect, the store closes an idle connection of another pool and tries once more.
 #[tokio::test(flavor = "multi_thread")]
@@ -22,22 +21,14 @@ async fn a_promotion_interrupts_the_second_attempt_to_connect() {
     });
     let idle_readers = || store.pools().iter().find(|pool| pool.name == "reads").unwrap().idle;
     drop((store.acquire().await.unwrap(), store.acquire().await.unwrap()));
-    wait_until(|| idle_readers() == 2).await;
+    wait_until("two idle connections", async || idle_readers() == 2).await;
     database.server().stop(StopMode::Kill).unwrap();
 
     let cluster = store.cluster.clone();
     let request = tokio::spawn(async move { cluster.live_nodes(Duration::from_secs(10)).await });
-    wait_until(|| idle_readers() == 1).await;
+    wait_until("the second attempt", async || idle_readers() == 1).await;
     let second_attempt = Instant::now();
     standby.promote().unwrap();
     request.await.unwrap().unwrap();
     assert!(second_attempt.elapsed() < ACQUIRE_TIMEOUT * 3 / 4, "{:?}", second_attempt.elapsed());
-}
-
-async fn wait_until(condition: impl Fn() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(60);
-    while !condition() {
-        assert!(Instant::now() < deadline, "timed out");
-        sleep(Duration::from_millis(20)).await;
-    }
 }

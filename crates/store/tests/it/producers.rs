@@ -1,8 +1,8 @@
-use std::{collections::HashSet, time::Duration};
+use std::collections::HashSet;
 
 use local_postgres::StopMode;
 use store::Store;
-use testkit::TestDatabase;
+use testkit::{PATIENCE, TestDatabase};
 use tokio::time::timeout;
 
 #[tokio::test]
@@ -23,7 +23,7 @@ async fn a_crash_of_the_server_does_not_repeat_a_producer_id() {
     let database = TestDatabase::on_private_server().await;
     let mut last = -1;
     for _ in 0..3 {
-        let id = timeout(Duration::from_secs(30), next_producer_id(database.store())).await.expect("back again");
+        let id = timeout(PATIENCE, next_producer_id(database.store())).await.expect("back again");
         assert!(id > last, "{id} after {last}");
         last = id;
         database.server().stop(StopMode::Immediate).unwrap();

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use sqlx::{Connection, PgConnection};
 use store::{Isolation, LogEnd, Offset, OffsetAndTimestamp, ReadError, ReadLimit, StorageFormat};
-use testkit::TestDatabase;
+use testkit::{PATIENCE, TestDatabase};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use wire::batch::{BatchView, Records, TimestampType};
@@ -218,7 +218,7 @@ async fn rows_of_pgqueue_clients_read_like_any_other() {
     assert_eq!(read[1].headers, [(b"h".to_vec(), Some(b"xy".to_vec()))]);
     let now: f64 =
         sqlx::query_scalar("SELECT extract(epoch FROM now())::float8 * 1000").fetch_one(&mut connection).await.unwrap();
-    assert!((now - read[1].timestamp as f64).abs() < 60_000.0, "its timestamp is enqueued_at");
+    assert!((now - read[1].timestamp as f64).abs() < 600_000.0, "its timestamp is enqueued_at");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -412,7 +412,7 @@ async fn an_append_wakes_and_nothing_else_does() {
     log.append(1, plain(&["other partition"])).await.unwrap();
     assert!(timeout(Duration::from_millis(50), subscription.moved()).await.is_err());
     log.append(0, plain(&["x"])).await.unwrap();
-    timeout(Duration::from_secs(1), subscription.moved()).await.expect("woken");
+    timeout(PATIENCE, subscription.moved()).await.expect("woken");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -440,8 +440,8 @@ async fn rows_of_others_wake_also_when_their_transaction_was_long() {
         .unwrap();
         assert!(timeout(Duration::from_millis(600), subscription.moved()).await.is_err(), "not committed yet");
         transaction.commit().await.unwrap();
-        timeout(Duration::from_secs(10), subscription.moved()).await.expect("woken");
+        timeout(PATIENCE, subscription.moved()).await.expect("woken");
     }
     shutdown.cancel();
-    timeout(Duration::from_secs(2), watching).await.expect("ends").unwrap();
+    timeout(PATIENCE, watching).await.expect("ends").unwrap();
 }

@@ -1,30 +1,17 @@
 //! Tables in a publication, as Debezium makes one of all tables and logical replicas need them.
 
-use std::time::{Duration, Instant};
-
 use sqlx::{Connection, PgConnection};
 use store::{PartitionKey, Store, StoreConfig};
-use testkit::TestDatabase;
+use testkit::{TestDatabase, wait_for_sql};
 
 use crate::{
-    number,
     offsets::{at, commit, create},
     pgqueue::enqueue,
     run,
 };
 
-const PATIENCE: Duration = Duration::from_secs(60);
-
 async fn becomes(replica: &mut PgConnection, sql: &str, expected: i64) {
-    let deadline = Instant::now() + PATIENCE;
-    loop {
-        let found = number(replica, sql).await;
-        if found == expected {
-            return;
-        }
-        assert!(Instant::now() < deadline, "{found}, not {expected}: {sql}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    wait_for_sql(replica, &format!("({sql}) = {expected}")).await;
 }
 
 /// A subscriber to all tables gets records, commits and deletions; without an identity of the rows of message, Postgres

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, slice, time::Duration};
 
 use sqlx::PgConnection;
 use store::{ConfigResource, NewTopic, PartitionKey, Registration, Store, Topic};
-use testkit::TestDatabase;
+use testkit::{PATIENCE, TestDatabase};
 use tokio::time::timeout;
 
 use crate::{
@@ -318,7 +318,7 @@ async fn a_time_partition_goes_as_a_whole_when_nobody_needs_it() {
         let mut reader = database.connection().await;
         run(&mut reader, "BEGIN; SELECT count(*) FROM queue.metadata_queue_message").await;
         // It waits for a moment, and who writes meanwhile no longer than that.
-        let writing = timeout(Duration::from_secs(5), write(&mut sql, &busy, 0, 16..=16, 200));
+        let writing = timeout(PATIENCE, write(&mut sql, &busy, 0, 16..=16, 200));
         let (dropped, written) = tokio::join!(store.retention.drop_time_partition(), writing);
         assert_eq!(dropped.unwrap(), None, "somebody reads");
         written.expect("writers go on");

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use store::{NewOffset, Offset, PendingOffsets, StorageFormat};
-use testkit::TestDatabase;
+use testkit::{TestDatabase, wait_until};
 use wire::batch::ProducerFields;
 
 use crate::{
@@ -62,7 +62,8 @@ async fn a_read_takes_one_round_trip_and_the_pool_check() {
         let read = async || {
             assert_eq!(log.read(partition, 0, 1 << 20).await.unwrap().len(), 5);
             // The pool checks a returned connection in the background. Count that check in this repetition.
-            tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+            let is_returned = async || log.store.pools().iter().all(|pool| pool.name != "reads" || pool.used == 0);
+            wait_until("the connection's return", is_returned).await;
         };
         counts.push(counter.fewest(read).await);
     }

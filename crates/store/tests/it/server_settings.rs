@@ -1,12 +1,9 @@
 //! Server, database and role settings do not weaken durability or stall the gateway.
 
-use std::time::Duration;
-
 use futures::FutureExt;
 use local_postgres::StopMode;
-use sqlx::{Connection, PgConnection};
-use testkit::TestDatabase;
-use tokio::time::{sleep, timeout};
+use sqlx::Connection;
+use testkit::{TestDatabase, wait_for_sql};
 
 use crate::{
     number,
@@ -15,21 +12,12 @@ use crate::{
     run, texts,
 };
 
-async fn wait_until(sql: &mut PgConnection, condition: &str) {
-    let polling = async {
-        while number(sql, &format!("SELECT count(*) WHERE {condition}")).await == 0 {
-            sleep(Duration::from_millis(10)).await;
-        }
-    };
-    timeout(Duration::from_secs(30), polling).await.expect(condition);
-}
-
 /// The postmaster signals every session before it accepts the connection that shows the new value.
 async fn reload(database: &TestDatabase, name: &str, value: &str) {
     let mut sql = database.connection().await;
     run(&mut sql, &format!("ALTER SYSTEM SET {name} = '{value}'")).await;
     run(&mut sql, "SELECT pg_reload_conf()").await;
-    wait_until(&mut sql, &format!("current_setting('{name}') = '{value}'")).await;
+    wait_for_sql(&mut sql, &format!("current_setting('{name}') = '{value}'")).await;
     assert_eq!(texts(&mut database.connection().await, &format!("SHOW {name}")).await, [value]);
 }
 
@@ -115,7 +103,7 @@ async fn a_commit_is_not_acknowledged_after_its_standby_wait_is_cancelled() {
     run(&mut other, "CHECKPOINT; CHECKPOINT").await;
     let reply = log.queue(0, plain(&["x"]));
     let cancel = "SELECT bool_or(pg_cancel_backend(pid)) FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
-    wait_until(&mut sql, &format!("({cancel})")).await;
+    wait_for_sql(&mut sql, &format!("({cancel})")).await;
     assert!(reply.await.unwrap().is_err());
 }
 

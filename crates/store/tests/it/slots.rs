@@ -2,12 +2,12 @@ use std::{collections::BTreeSet, time::Duration};
 
 use sqlx::AssertSqlSafe;
 use store::{Heartbeat, Node, SlotLease, Slots, Store};
-use testkit::TestDatabase;
+use testkit::{LONG_WAIT, PATIENCE, TestDatabase};
 use uuid::Uuid;
 
 use crate::{number, run};
 
-const LEASE: Duration = Duration::from_secs(10);
+const LEASE: Duration = LONG_WAIT;
 const TABLE: &str = "queue.metadata_queue_kafka_coordinator_slot";
 
 /// A gateway with a store of its own.
@@ -88,7 +88,7 @@ async fn slots_of_a_gateway_that_is_gone_are_taken_with_higher_fencing() {
     run(&mut sql, &format!("UPDATE {TABLE} SET locked_until = now() - interval '1 second'")).await;
     run(
         &mut sql,
-        "UPDATE queue.metadata_queue_kafka_node SET heartbeat_at = now() - interval '1 minute' WHERE node_id = 1",
+        "UPDATE queue.metadata_queue_kafka_node SET heartbeat_at = now() - interval '1 hour' WHERE node_id = 1",
     )
     .await;
     let slots = two.tick().await;
@@ -152,7 +152,6 @@ async fn the_lease_is_renewed_while_all_connections_are_in_use() {
     let database = TestDatabase::new().await;
     let store = database.store_with(|config| {
         config.postgres.db_max_connections = 7;
-        config.postgres.acquire_timeout = Duration::from_secs(1);
     });
     let node = Node {
         node_id: 1,
@@ -181,7 +180,7 @@ async fn a_lease_is_renewed_though_a_save_is_under_way() {
     let before = one.tick().await;
     let mut saving = database.connection().await;
     run(&mut saving, &format!("BEGIN; SELECT FROM {TABLE} WHERE slot = 7 FOR KEY SHARE")).await;
-    let after = tokio::time::timeout(Duration::from_secs(5), one.tick()).await.expect("does not wait");
+    let after = tokio::time::timeout(PATIENCE, one.tick()).await.expect("does not wait");
     assert_eq!(one.of(&after), one.of(&before));
     // Nobody takes the slot before the save has ended, though its lease is over.
     let mut sql = database.connection().await;

@@ -1,9 +1,7 @@
 //! The SQL functions of queue workers (docs/design/queues.md).
 
-use std::time::Duration;
-
 use sqlx::{AssertSqlSafe, PgConnection, Row, postgres::PgRow};
-use testkit::TestDatabase;
+use testkit::{TestDatabase, Wait};
 
 mod consume;
 mod dead_letters;
@@ -146,14 +144,14 @@ impl Session {
 
     /// Polls until a record is ready.
     async fn wait_for_jobs(&mut self) -> Vec<Job> {
-        for _ in 0..3_000 {
+        let wait = Wait::start();
+        loop {
             let jobs = self.receive(100).await;
             if !jobs.is_empty() {
                 return jobs;
             }
-            tokio::time::sleep(Duration::from_millis(10)).await;
+            wait.pause("a ready record").await;
         }
-        panic!("no record became ready");
     }
 }
 

@@ -6,7 +6,7 @@ use store::{
     AppendError, Appended, Isolation, NewOffset, Offset, OffsetQuery, Producer, ReadLimit, StorageFormat,
     TransactionError, TransactionState,
 };
-use testkit::TestDatabase;
+use testkit::{PATIENCE, TestDatabase};
 use tokio::time::timeout;
 use wire::batch::{BatchView, ProducerFields};
 
@@ -284,7 +284,7 @@ async fn readers_are_woken_by_the_end() {
         subscription.watch(0, Some(log.key(0)));
         subscription.want(1);
         sender.end(&log, commits).await;
-        timeout(Duration::from_secs(5), subscription.moved()).await.expect("woken");
+        timeout(PATIENCE, subscription.moved()).await.expect("woken");
         assert_eq!(log.store.log.last_ends(&[log.key(0)]).await.unwrap()[&log.key(0)].stable, log.end(0).await.high);
         sender.add(&log, &[0]).await;
         sender.send(&log, 0, &["b"]).await.unwrap();

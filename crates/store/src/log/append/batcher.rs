@@ -449,16 +449,18 @@ mod tests {
         let batcher = Arc::new(Batcher::default());
         submit(&batcher, 0, 10);
         assert_eq!(batcher.lock().pause(), None, "nobody is at work");
+        let start = Instant::now();
         let first = batcher.take(Line::Ready, 1 << 20).await.unwrap();
         submit(&batcher, 1, 10);
-        assert!(batcher.lock().pause().is_some_and(|pause| pause <= LONGEST_WAIT));
+        let pause = batcher.lock().pause();
+        assert!(pause.map_or(start.elapsed() >= LONGEST_WAIT, |pause| pause <= LONGEST_WAIT));
         submit(&batcher, 2, WORTH_A_WRITER);
         assert_eq!(batcher.lock().pause(), None, "enough for another one");
+        let start = Instant::now();
         let second = batcher.take(Line::Ready, 1 << 20).await.unwrap();
         assert_eq!(second.len(), 2);
 
         submit(&batcher, 3, 10);
-        let start = Instant::now();
         let third = batcher.take(Line::Ready, 1 << 20).await.unwrap();
         assert_eq!(third.len(), 1, "though both are still at work");
         assert!(start.elapsed() >= LONGEST_WAIT / 2);

@@ -2,7 +2,7 @@
 
 use std::{
     sync::atomic::{AtomicU32, Ordering},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use local_postgres::{LocalPostgres, Settings};
@@ -11,7 +11,7 @@ use store::{
     Fetched, Isolation, LogEnd, Node, Offset, PartitionKey, ReadError, ReadLimit, Reader, ReplicaReads, ReplicaState,
     Store, StoreConfig,
 };
-use testkit::TestDatabase;
+use testkit::{TestDatabase, wait_until};
 use tokio::task::JoinSet;
 use uuid::Uuid;
 use wire::batch::BatchView;
@@ -22,16 +22,6 @@ use crate::{
     records::{Log, plain},
     run, texts,
 };
-
-const DEADLINE: Duration = Duration::from_secs(120);
-
-pub async fn wait_until(what: &str, mut condition: impl AsyncFnMut() -> bool) {
-    let start = Instant::now();
-    while !condition().await {
-        assert!(start.elapsed() < DEADLINE, "timed out waiting until {what}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-}
 
 pub async fn connect(server: &LocalPostgres) -> PgConnection {
     PgConnection::connect(&server.url()).await.unwrap()

@@ -1,8 +1,9 @@
 //! Servers that have other records than the primary at the same offsets.
 
 use store::ReplicaState;
+use testkit::wait_until;
 
-use super::fixture::{Cluster, connect, heartbeat, start_standby, url, wait_for_replay, wait_until};
+use super::fixture::{Cluster, connect, heartbeat, start_standby, url, wait_for_replay};
 use crate::run;
 
 #[tokio::test(flavor = "multi_thread")]

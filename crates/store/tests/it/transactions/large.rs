@@ -1,8 +1,6 @@
 //! Of many records, and among many.
 
-use std::time::{Duration, Instant};
-
-use testkit::TestDatabase;
+use testkit::{TestDatabase, wait_for_lock_waiters, wait_for_sql};
 
 use super::{ID, Sender};
 use crate::{
@@ -36,11 +34,7 @@ async fn an_end_does_not_read_a_table_that_has_grown() {
     log.store.close().await;
     let total =
         |column| format!("SELECT sum({column})::bigint FROM pg_stat_user_tables WHERE relname ~ 'queue_message_p'");
-    let deadline = Instant::now() + Duration::from_secs(20);
-    while number(&mut sql, &total("n_tup_del")).await < 2 {
-        assert!(Instant::now() < deadline, "the batches of committed transactions are deleted");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    wait_for_sql(&mut sql, &format!("({}) >= 2", total("n_tup_del"))).await;
     let read = number(&mut sql, &total("seq_tup_read")).await;
     assert!(read < 50_000, "{read} rows were read one after the other");
 }
@@ -54,21 +48,25 @@ async fn a_large_one_makes_nobody_wait() {
     for _ in 0..10 {
         sender.send(&log, 0, &many).await.unwrap();
     }
-    let start = Instant::now();
+    // The commit stops at its last row until the test releases the lock.
+    let gate = "SELECT pg_advisory_lock(1, 1);
+        CREATE FUNCTION gate() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0 AS
+        $$BEGIN PERFORM pg_advisory_xact_lock_shared(1, 1); RETURN NEW; END$$;
+        CREATE TRIGGER gate BEFORE INSERT ON queue.metadata_queue_message FOR EACH ROW
+        WHEN (NEW.enqueue_seq = 100000) EXECUTE FUNCTION gate()";
+    let mut sql = database.connection().await;
+    run(&mut sql, gate).await;
     let store = log.store.clone();
     let producer = sender.producer;
     let ending = tokio::spawn(async move { store.end_transaction(ID, producer, true, false, None).await });
-    let mut longest = Duration::ZERO;
-    let mut appended = 0;
-    while !ending.is_finished() {
-        let before = Instant::now();
+    wait_for_lock_waiters(&mut sql, 1).await;
+    let appended = 5;
+    for _ in 0..appended {
         log.append(0, plain(&["x"])).await.unwrap();
-        longest = longest.max(before.elapsed());
-        appended += 1;
     }
+    assert!(!ending.is_finished());
+    run(&mut sql, "SELECT pg_advisory_unlock_all()").await;
     ending.await.unwrap().unwrap();
-    let took = start.elapsed();
-    assert!(appended > 5 && longest < took / 2, "{appended} appends, the longest {longest:?} of {took:?}");
     assert_eq!(log.end(0).await.high.get(), 100_000 + appended);
     assert_eq!(
         number(&mut database.connection().await, "SELECT count(*) FROM queue.metadata_queue_message").await,
