@@ -11,6 +11,7 @@ use rdkafka::{
     consumer::{BaseConsumer, Consumer},
 };
 use sqlx::{Connection, PgConnection};
+use testkit::{PATIENCE, wait_until};
 
 use crate::{
     load::{Load, Record, check_stored, rounds, stored},
@@ -45,7 +46,10 @@ async fn nothing_acknowledged_is_lost_or_doubled() {
             postgres.restart().unwrap();
         }
     }
-    tokio::time::sleep(Duration::from_secs(1)).await;
+    let mut sql = PgConnection::connect(&postgres.url()).await.unwrap();
+    let resumed =
+        "SELECT count(*) > 50 FROM queue.metadata_queue_message WHERE enqueued_at > pg_postmaster_start_time()";
+    wait_until("new records", async || sqlx::query_scalar(resumed).fetch_one(&mut sql).await.unwrap_or(false)).await;
     let acked = load.finish().await;
     assert!(acked.len() > 100 * rounds as usize / 20, "only {} records were acknowledged", acked.len());
 
@@ -82,7 +86,7 @@ fn consume(bootstrap: &str, count: usize) -> Vec<Record> {
     consumer.assign(&assignment).unwrap();
     let mut read = Vec::with_capacity(count);
     while read.len() < count {
-        let message = consumer.poll(Duration::from_secs(30)).expect("a record within 30 s").unwrap();
+        let message = consumer.poll(PATIENCE).expect("a record").unwrap();
         read.push(Record {
             partition: message.partition(),
             offset: message.offset(),

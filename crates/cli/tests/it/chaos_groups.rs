@@ -1,13 +1,13 @@
 //! Consumer groups while gateways and Postgres are killed (storage.md D8): every record is processed
 //! at least once, nothing twice that was committed, and members keep their places.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use local_postgres::StopMode;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use sqlx::{Connection, PgConnection};
 use store::NewTopic;
-use testkit::TestDatabase;
+use testkit::{TestDatabase, wait_until};
 
 use crate::{
     audit::{self, Audit, check_group, latest_generation},
@@ -19,8 +19,6 @@ use crate::{
 pub const TOPIC: &str = "chaos-groups";
 const PARTITIONS: i32 = 6;
 const STEADY_MEMBERS: usize = 3;
-/// Nothing that happens here takes longer, on a machine that is busy with other things too.
-pub const PATIENCE: Duration = Duration::from_secs(300);
 /// The default. A shorter one runs out on a busy machine without any fault.
 pub const LEASE: Duration = Duration::from_secs(6);
 
@@ -147,7 +145,7 @@ impl Run {
         let settled = Default::default();
         let mut run = Self { url: url.to_owned(), bootstrap, random, load, steady, changing, left: vec![], settled };
         for group in &STEADY {
-            wait("equal shares", || run.is_shared_equally(group)).await;
+            wait_until("equal shares", || run.is_shared_equally(group)).await;
         }
         run.progress().await;
         run.settled = run.places().await;
@@ -191,7 +189,7 @@ impl Run {
     pub async fn progress(&self) {
         let since = now();
         let has_committed = |member: &Member| member.last_commit() > since;
-        wait("a commit of every member", async || {
+        wait_until("a commit of every member", async || {
             self.steady.iter().all(has_committed) && self.changing.iter().any(has_committed)
         })
         .await;
@@ -211,7 +209,7 @@ impl Run {
              LEFT JOIN queue.metadata_queue_consumer_offset o ON o.consumer_group = g AND o.partition_id = m.partition_id \
              WHERE o.offset_value IS DISTINCT FROM m.last";
         let mut connection = PgConnection::connect(&self.url).await.unwrap();
-        wait("everything committed", async || {
+        wait_until("everything committed", async || {
             sqlx::query_scalar::<_, i64>(behind).bind(&groups).fetch_one(&mut connection).await.unwrap() == 0
         })
         .await;
@@ -232,14 +230,5 @@ impl Run {
             println!("{group}: generation {}, {repeats} records processed twice", audit.generation());
         }
         assert_eq!(places, self.settled, "the steady groups: generations, rebalances seen by each member");
-    }
-}
-
-/// For what comes about by itself; looks often.
-pub async fn wait(what: &str, mut condition: impl AsyncFnMut() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
-    while !condition().await {
-        assert!(Instant::now() < deadline, "{what}: not within {PATIENCE:?}");
-        tokio::time::sleep(Duration::from_millis(50)).await;
     }
 }

@@ -19,10 +19,11 @@ use rdkafka::{
     producer::{BaseRecord, DefaultProducerContext, Producer, ThreadedProducer},
 };
 use sqlx::{Connection, PgConnection};
+use testkit::{PATIENCE, wait_until};
 use tokio::{
     runtime::Handle,
     task::{JoinHandle, spawn_blocking},
-    time::{sleep, timeout},
+    time::sleep,
 };
 
 use crate::{
@@ -40,7 +41,6 @@ const CLERKS: usize = 4;
 const LATE_TIMEOUT_MS: &str = "1000";
 /// Of the coordinators.
 const LEASE: Duration = Duration::from_secs(3);
-const PATIENCE: Duration = Duration::from_secs(60);
 
 type Clerk = ThreadedProducer<DefaultProducerContext>;
 
@@ -71,10 +71,8 @@ async fn a_transfer_is_seen_whole_or_not_at_all() {
     });
 
     disturb(&mut gateways, &postgres, &link).await;
-    sleep(Duration::from_secs(2)).await;
     for clerk in 0..CLERKS - 1 {
-        let resumed = timeout(PATIENCE, wait_for_transfers(&postgres.url(), clerk, 10)).await;
-        resumed.unwrap_or_else(|_| panic!("clerk {clerk} does not resume after the faults"));
+        wait_for_transfers(&postgres.url(), clerk, 10).await;
     }
     is_closing.store(true, Ordering::Relaxed);
     let mut told = Vec::new();
@@ -121,9 +119,7 @@ async fn wait_for_transfers(url: &str, clerk: usize, transfers: i64) {
     let mut committed =
         async || sqlx::query_scalar::<_, i64>(COUNT).bind(clerk.to_string()).fetch_one(&mut connection).await.unwrap();
     let target = committed().await + transfers;
-    while committed().await < target {
-        sleep(Duration::from_millis(100)).await;
-    }
+    wait_until(&format!("transfers of clerk {clerk}"), async || committed().await >= target).await;
 }
 
 fn start_gateways(postgres: &LocalPostgres, link: &Link) -> [GatewayProcess; 2] {

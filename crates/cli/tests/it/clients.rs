@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
+use testkit::wait_until;
 
 use crate::{
     audit::{self, Audit, check_group, latest_generation},
-    chaos_groups::wait,
     load::{Load, check_stored, stored},
     members::{GroupConfig, Member, now},
     process::GatewayProcess,
@@ -33,14 +33,15 @@ impl Clients {
     pub async fn start(gateways: &[&GatewayProcess], url: &str) -> Self {
         let mut sql = PgConnection::connect(url).await.unwrap();
         let has_topic = "SELECT EXISTS (SELECT FROM queue.metadata_queue_topic)";
-        wait("the topic", async || sqlx::query_scalar(has_topic).fetch_one(&mut sql).await.unwrap_or(false)).await;
+        wait_until("the topic", async || sqlx::query_scalar(has_topic).fetch_one(&mut sql).await.unwrap_or(false))
+            .await;
         audit::install(url).await;
         let bootstrap = gateways.iter().map(|gateway| gateway.bootstrap()).collect::<Vec<_>>().join(",");
         let load = Load::start(&bootstrap, TOPIC, PARTITIONS, 4, Duration::from_millis(5));
         let member = |number| Member::start(&bootstrap, &GROUP, format!("g-{number}"), number);
         let members = (0..PARTITIONS as u64).map(member).collect();
         let mut clients = Self { load, members, rebalances: Vec::new() };
-        wait("a partition for each member", async || {
+        wait_until("a partition for each member", async || {
             let generation = latest_generation(url, GROUP.id).await;
             generation.is_some_and(|generation| generation.is_stable && generation.assignment.len() == 2)
         })
@@ -53,7 +54,8 @@ impl Clients {
     /// Returns when each member has committed what it has processed since.
     pub async fn progress(&self) {
         let since = now();
-        wait("a commit of every member", async || self.members.iter().all(|member| member.last_commit() > since)).await;
+        wait_until("a commit of every member", async || self.members.iter().all(|member| member.last_commit() > since))
+            .await;
     }
 
     /// All that was acknowledged is in the database, once and in order; the group has processed all of it, and no
@@ -64,7 +66,7 @@ impl Clients {
         check_stored(&rows, &acked);
         let mut sql = PgConnection::connect(url).await.unwrap();
         let all = format!("SELECT sum(offset_value) = {} FROM queue.metadata_queue_consumer_offset", rows.len());
-        wait("everything committed", async || {
+        wait_until("everything committed", async || {
             sqlx::query_scalar::<_, bool>(AssertSqlSafe(all.as_str())).fetch_one(&mut sql).await.unwrap()
         })
         .await;

@@ -4,11 +4,10 @@ use std::{
     io::{BufRead, BufReader, Read, Write},
     path::PathBuf,
     process::{Child, Command, Output, Stdio},
-    time::{Duration, Instant},
 };
 
 use store::NewTopic;
-use testkit::TestDatabase;
+use testkit::{TestDatabase, wait_until_blocking};
 
 /// The binary with none of its variables set.
 pub fn gateway(arguments: &[&str]) -> Command {
@@ -39,18 +38,12 @@ fn terminate(child: &mut Child) -> Option<i32> {
     end_by("SIGTERM", child)
 }
 
-/// Sends the signal and returns the exit code; fails if the process takes more than a few seconds.
+/// Sends the signal and returns the exit code.
 fn end_by(signal: &str, child: &mut Child) -> Option<i32> {
     let pid = child.id().to_string();
     assert!(Command::new("kill").args(["-s", signal.trim_start_matches("SIG"), &pid]).status().unwrap().success());
-    let start = Instant::now();
-    loop {
-        if let Some(status) = child.try_wait().unwrap() {
-            return status.code();
-        }
-        assert!(start.elapsed() < Duration::from_secs(10), "still running");
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    wait_until_blocking("the exit", || child.try_wait().unwrap().is_some());
+    child.wait().unwrap().code()
 }
 
 /// Reads standard output up to the line that contains `words`.

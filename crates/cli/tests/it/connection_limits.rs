@@ -2,7 +2,7 @@
 
 use local_postgres::StopMode;
 use sqlx::AssertSqlSafe;
-use testkit::TestDatabase;
+use testkit::{TestDatabase, wait_until};
 
 use crate::{
     clients::{self, Clients},
@@ -60,7 +60,7 @@ async fn a_gateway_serves_within_the_lowest_accepted_limit() {
     let output = gateway(&["check", "--database-url", &url]).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     assert!(text(&output.stdout).contains("lowers --db-max-connections from 16 to 5"), "{output:?}");
-    crate::chaos_groups::wait("the sessions of the check to end", async || {
+    wait_until("the sessions of the check to end", async || {
         let ended = "SELECT count(*) = 0 FROM pg_stat_activity WHERE usename = 'limited'";
         sqlx::query_scalar(ended).fetch_one(&mut database.connection().await).await.unwrap()
     })

@@ -8,12 +8,9 @@ use std::{
 };
 
 use sqlx::{AssertSqlSafe, PgConnection};
-use testkit::TestDatabase;
+use testkit::{TestDatabase, wait_until};
 
-use crate::{
-    chaos_groups::wait,
-    commands::{assert_fails, gateway, text},
-};
+use crate::commands::{assert_fails, gateway, text};
 
 const HBA: &str = "local all all trust
 host all postgres all trust
@@ -69,7 +66,7 @@ impl Fixture {
             sqlx::raw_sql(sql).execute(&mut self.admin).await.unwrap();
         }
         sqlx::raw_sql("SELECT pg_reload_conf()").execute(&mut self.admin).await.unwrap();
-        wait("the reload", async || {
+        wait_until("the reload", async || {
             sqlx::query_scalar::<_, String>("SHOW ssl_key_file").fetch_one(&mut self.admin).await.unwrap() == key
         })
         .await;

@@ -1,14 +1,11 @@
 //! The console's record scans, which have their own connection pool, behind a pooler and across a failover.
 
-use std::time::Duration;
-
 use local_postgres::{LocalPostgres, Settings, StopMode};
 use serde_json::{Value, json};
 use sqlx::{Connection, PgConnection};
-use testkit::TestDatabase;
+use testkit::{PATIENCE, TestDatabase, wait_until};
 
 use crate::{
-    chaos_groups::wait,
     pooler::{PgBouncer, keeps_track_of_statements},
     process::GatewayProcess,
 };
@@ -18,7 +15,7 @@ const RECORDS: usize = 30;
 
 /// The status and the body of the response.
 fn post(gateway: &GatewayProcess, path: &str, body: &Value) -> (u16, Value) {
-    let agent = ureq::Agent::from(gateway::local_client(Duration::from_secs(60)).http_status_as_error(false).build());
+    let agent = ureq::Agent::from(gateway::local_client(PATIENCE).http_status_as_error(false).build());
     let request = agent.post(format!("http://{}/console/api/v1{path}", gateway.http_address()));
     let mut response = request.content_type("application/json").send(body.to_string()).unwrap();
     (response.status().as_u16(), serde_json::from_str(&response.body_mut().read_to_string().unwrap()).unwrap())
@@ -26,7 +23,7 @@ fn post(gateway: &GatewayProcess, path: &str, body: &Value) -> (u16, Value) {
 
 /// Produces records with the keys 0 to `RECORDS - 1`.
 async fn produce(gateway: &GatewayProcess) {
-    wait("the topic", async || post(gateway, "/records/query", &json!({"topic": "t"})).0 == 200).await;
+    wait_until("the topic", async || post(gateway, "/records/query", &json!({"topic": "t"})).0 == 200).await;
     for key in 0..RECORDS {
         let text = json!({"encoding": "text", "data": key.to_string()});
         let (status, body) = post(gateway, "/records", &json!({"topic": "t", "key": text, "value": text}));
@@ -81,14 +78,14 @@ async fn a_cursor_continues_on_the_new_primary() {
     let mut replica = PgConnection::connect(&standby.url()).await.unwrap();
     let stored = "SELECT count(*) FROM queue.metadata_queue_message";
     let expected = i64::try_from(RECORDS).ok();
-    wait("replication", async || sqlx::query_scalar(stored).fetch_one(&mut replica).await.ok() == expected).await;
+    wait_until("replication", async || sqlx::query_scalar(stored).fetch_one(&mut replica).await.ok() == expected).await;
     let (_, first_page) = post(&gateway, "/records/query", &json!({"topic": "t", "limit": 4}));
     let rest = json!({"topic": "t", "limit": 4, "cursor": first_page["cursor"]});
 
     primary.stop(StopMode::Kill).unwrap();
     assert_eq!(keys(&gateway, rest.clone()), Err(503));
     standby.promote().unwrap();
-    wait("the console to reach the new primary", async || keys(&gateway, rest.clone()).is_ok()).await;
+    wait_until("the console to reach the new primary", async || keys(&gateway, rest.clone()).is_ok()).await;
 
     let mut all = keys(&gateway, rest).unwrap();
     all.extend(first_page["records"].as_array().unwrap().iter().map(key_of));

@@ -17,10 +17,10 @@ use kafka_protocol::{
 };
 use sqlx::{Connection, PgConnection};
 use store::{OffsetQuery, Store};
-use testkit::Client;
+use testkit::{Client, Wait, wait_until};
 
 use crate::{
-    chaos_groups::{LEASE, PATIENCE, Run, TOPIC, prepared, start, wait},
+    chaos_groups::{LEASE, Run, TOPIC, prepared, start},
     link::Link,
     load::rounds,
     process::GatewayProcess,
@@ -80,7 +80,7 @@ async fn a_gateway_without_postgres_confirms_nothing_after_its_lease() {
     assert!(another.try_call(4, heartbeat(&beating, &member)).await.is_none(), "a new connection");
     println!("sent away by the first gateway {sent_away:?} after the cut, all {:?} after it", cut.elapsed());
 
-    wait("the other gateway", async || two.call(4, heartbeat(&beating, &member)).await.error_code == 0).await;
+    wait_until("the other gateway", async || two.call(4, heartbeat(&beating, &member)).await.error_code == 0).await;
     println!("confirmed by the other gateway {:?} after the cut", cut.elapsed());
     until_committed(&mut two, commit(&committing, &committer, 3)).await;
     link.resume();
@@ -92,14 +92,13 @@ async fn a_gateway_without_postgres_confirms_nothing_after_its_lease() {
 
 /// A connection on which requests are answered.
 async fn until_served(gateway: &GatewayProcess) -> Client {
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     loop {
         let mut client = one_more(gateway).await;
         if client.try_call(6, FindCoordinatorRequest::default()).await.is_some() {
             return client;
         }
-        assert!(Instant::now() < deadline, "not served");
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        wait.pause("not served").await;
     }
 }
 
@@ -154,8 +153,10 @@ pub async fn coordinators(url: &str, count: i64) {
     let mut connection = PgConnection::connect(url).await.unwrap();
     let sql = "SELECT count(DISTINCT lock_owner) FROM queue.metadata_queue_kafka_coordinator_slot \
          WHERE locked_until > now()";
-    wait("coordinators", async || sqlx::query_scalar::<_, i64>(sql).fetch_one(&mut connection).await.unwrap() == count)
-        .await;
+    wait_until("coordinators", async || {
+        sqlx::query_scalar::<_, i64>(sql).fetch_one(&mut connection).await.unwrap() == count
+    })
+    .await;
 }
 
 /// Ids of groups that the first gateway coordinates, when both say so.
@@ -163,7 +164,7 @@ pub async fn groups_of_node_1<const N: usize>(one: &mut Client, two: &mut Client
     let ids: Vec<String> = (0..8 * N).map(|number| format!("group-{number}")).collect();
     let keys: Vec<StrBytes> = ids.iter().map(|id| StrBytes::from_string(id.clone())).collect();
     let find = || FindCoordinatorRequest::default().with_coordinator_keys(keys.clone());
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     loop {
         let (of_one, of_two) = (one.call(6, find()).await.coordinators, two.call(6, find()).await.coordinators);
         let is_shared = [1, 2].iter().all(|id| of_one.iter().any(|coordinator| coordinator.node_id.0 == *id));
@@ -172,8 +173,7 @@ pub async fn groups_of_node_1<const N: usize>(one: &mut Client, two: &mut Client
             let first: Vec<String> = first.map(|(id, _)| id.clone()).take(N).collect();
             return first.try_into().unwrap();
         }
-        assert!(Instant::now() < deadline, "{of_one:?} {of_two:?}");
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        wait.pause(format!("{of_one:?} {of_two:?}")).await;
     }
 }
 
@@ -185,7 +185,15 @@ async fn settled(client: &mut Client, group: &str) -> JoinGroupResponse {
 }
 
 async fn joined(client: &mut Client, group: &str) -> JoinGroupResponse {
-    let first = client.call(9, join(group, "")).await;
+    let wait = Wait::start();
+    let first = loop {
+        let first = client.call(9, join(group, "")).await;
+        // The coordinator may still be loading its slot.
+        if !ELSEWHERE.contains(&first.error_code) {
+            break first;
+        }
+        wait.pause(format!("{first:?}")).await;
+    };
     let member = client.call(9, join(group, &first.member_id)).await;
     assert_eq!(member.error_code, 0, "{member:?}");
     member
@@ -197,13 +205,13 @@ async fn one_more(gateway: &GatewayProcess) -> Client {
 
 /// Until a new coordinator is ready.
 async fn until_committed(client: &mut Client, commit: OffsetCommitRequest) {
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     loop {
         match committed(&client.call(9, commit.clone()).await) {
             0 => return,
-            answer => assert!(ELSEWHERE.contains(&answer) && Instant::now() < deadline, "{answer}"),
+            answer => assert!(ELSEWHERE.contains(&answer), "{answer}"),
         }
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        wait.pause("the commit").await;
     }
 }
 

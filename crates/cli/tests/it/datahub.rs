@@ -1,7 +1,7 @@
 //! DataHub's retention variables, and the rows that its Events API cannot read.
 
 use sqlx::AssertSqlSafe;
-use testkit::TestDatabase;
+use testkit::{TestDatabase, wait_until};
 
 use crate::commands::{gateway, text};
 
@@ -22,7 +22,7 @@ async fn retention_variables_apply_to_new_topics_of_kafka_and_sql() {
         ])
         .spawn()
         .unwrap();
-    crate::chaos_groups::wait("the declared topics", async || {
+    wait_until("the declared topics", async || {
         let created = "SELECT count(*) = 4 FROM queue.metadata_queue_topic";
         sqlx::query_scalar(created).fetch_one(&mut sql).await.unwrap()
     })

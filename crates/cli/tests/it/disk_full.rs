@@ -16,10 +16,9 @@ use kafka_protocol::messages::{
 };
 use local_postgres::{LocalPostgres, Settings};
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
-use testkit::Client;
+use testkit::{Client, wait_until};
 
 use crate::{
-    chaos_groups::wait,
     load::{Load, check_stored, stored},
     process::GatewayProcess,
 };
@@ -85,7 +84,7 @@ async fn a_full_disk_costs_time_and_no_record() {
     goes_on(&mut reader).await;
 
     disk.fill();
-    wait("no room for records", async || stands_still(&mut reader).await).await;
+    wait_until("no room for records", async || stands_still(&mut reader).await).await;
     assert!(records_at(&mut reader, 0).await > 0, "what is stored can be read");
     disk.make_room();
     goes_on(&mut reader).await;
@@ -112,7 +111,7 @@ async fn a_full_disk_costs_time_and_no_record() {
 /// Waits until a hundred records more are stored than now.
 async fn goes_on(reader: &mut Client) {
     let mut wanted = None;
-    wait("more records", async || {
+    wait_until("more records", async || {
         let end = end(reader).await;
         end >= 0 && end > *wanted.get_or_insert(end + 100)
     })

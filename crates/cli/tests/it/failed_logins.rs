@@ -1,13 +1,13 @@
 //! The audit log of failed authentications.
 
-use std::{net::SocketAddr, time::Duration};
+use std::net::SocketAddr;
 
 use bytes::Bytes;
 use kafka_protocol::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
 use serde_json::Value;
-use testkit::{Client, TestDatabase};
+use testkit::{Client, PATIENCE, TestDatabase, free_port};
 
-use crate::{logged_server::Server, process::free_port};
+use crate::logged_server::Server;
 
 /// Its claims are `{"sub":"dave"}`, and its signature is the base64 form of `secret`.
 const JWT: &str = "eyJhbGciOiJSUzI1NiJ9.eyJzdWIiOiJkYXZlIn0.c2VjcmV0";
@@ -75,7 +75,7 @@ async fn a_failed_http_login_names_its_user() {
     let database = TestDatabase::new().await;
     let registry = format!("127.0.0.1:{}", free_port());
     let (server, _, http) = start(&database, &["--schema-registry-listen", &registry, "--console=read-only"]);
-    let agent = ureq::Agent::from(gateway::local_client(Duration::from_secs(60)).http_status_as_error(false).build());
+    let agent = ureq::Agent::from(gateway::local_client(PATIENCE).http_status_as_error(false).build());
     // The Basic credentials are alice:secret and bob:secret.
     for (url, authorization, user) in [
         (format!("http://{http}/metrics"), "Basic YWxpY2U6c2VjcmV0".to_owned(), "alice"),

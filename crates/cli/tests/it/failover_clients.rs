@@ -7,11 +7,11 @@ use kafka_protocol::{
     protocol::StrBytes,
 };
 use local_postgres::{LocalPostgres, Settings, StopMode};
-use testkit::Client;
+use testkit::{Client, wait_until};
 use tokio::time::sleep;
 
 use crate::{
-    chaos_groups::{LEASE, start, wait},
+    chaos_groups::{LEASE, start},
     cut_off::{coordinators, groups_of_node_1},
     link::Link,
     process::GatewayProcess,
@@ -66,7 +66,7 @@ async fn connections_stay_open_during_a_failover_that_outlasts_the_lease() {
     let (deployment, mut client, group) = Deployment::start("failover-open").await;
     deployment.primary.stop(StopMode::Kill).unwrap();
     let is_fenced = async |client: &mut Client| heartbeat(client, &group).await.expect("closed") == NOT_COORDINATOR;
-    wait("the lease to expire", async || is_fenced(&mut client).await).await;
+    wait_until("the lease to expire", async || is_fenced(&mut client).await).await;
 
     let mut client_after_expiry = Client::connect(deployment.gateways[0].address()).await;
     let expired = Instant::now();
@@ -89,7 +89,7 @@ async fn a_gateway_that_reaches_only_the_standbys_of_a_working_primary_closes_it
     let (deployment, mut client, group) = Deployment::start("failover-closed").await;
     deployment.link.cut();
     let cut = Instant::now();
-    wait("the connection to close", async || heartbeat(&mut client, &group).await.is_none()).await;
+    wait_until("the connection to close", async || heartbeat(&mut client, &group).await.is_none()).await;
     // A gateway that waits for a failover keeps its connections for a minute.
-    assert!(cut.elapsed() < LEASE * 5, "{:?}", cut.elapsed());
+    assert!(cut.elapsed() < Duration::from_secs(60), "{:?}", cut.elapsed());
 }

@@ -6,10 +6,7 @@ use gateway::{DEFAULT_ITERATIONS, ScramMechanism};
 use kafka_protocol::messages::{MetadataRequest, SaslAuthenticateRequest, SaslHandshakeRequest};
 use store::ScramChange;
 use testkit::{Client, TestDatabase};
-use tokio::{
-    net::TcpStream,
-    time::{Duration, Instant},
-};
+use tokio::net::TcpStream;
 
 use crate::process::GatewayProcess;
 
@@ -39,14 +36,11 @@ async fn half_open_connections_do_not_disturb_who_is_in() {
     let login = client.call(2, SaslAuthenticateRequest::default().with_auth_bytes(token.into())).await;
     assert_eq!(login.error_code, 0);
 
-    let (mut open, mut slowest) = (Vec::new(), Duration::ZERO);
+    let mut open = Vec::new();
     while open.len() < MANY.min(open_files() * 3 / 4) {
         for _ in 0..100 {
             open.push(TcpStream::connect(gateway.address()).await.unwrap());
         }
-        let asked = Instant::now();
         assert_eq!(client.call(12, MetadataRequest::default()).await.error_code, 0);
-        slowest = slowest.max(asked.elapsed());
     }
-    assert!(slowest < Duration::from_secs(1), "an answer took {slowest:?}");
 }

@@ -26,16 +26,10 @@ use rdkafka::{
     producer::{BaseRecord, DefaultProducerContext, Producer, ThreadedProducer},
     util::Timeout,
 };
-use testkit::{Client, TestDatabase};
+use testkit::{Client, PATIENCE, TestDatabase, wait_until};
 use tokio::{task::block_in_place, time::sleep};
 
-use crate::{
-    chaos_groups::{PATIENCE, wait},
-    cut_off::coordinators,
-    load::rounds,
-    process::GatewayProcess,
-    supervised::health,
-};
+use crate::{cut_off::coordinators, load::rounds, process::GatewayProcess, supervised::health};
 
 /// Enough for every gateway to coordinate some of their groups.
 const LOOPS: usize = 6;
@@ -79,7 +73,7 @@ async fn transactional_loops_continue_through_restarts_and_crashes() {
     }
 
     loops.iter().for_each(|copy| copy.stops.store(true, Ordering::Relaxed));
-    wait("the loops to stop", async || loops.iter().all(|copy| copy.thread.is_finished())).await;
+    wait_until("the loops to stop", async || loops.iter().all(|copy| copy.thread.is_finished())).await;
     let mut sql = database.connection().await;
     for (number, copy) in loops.into_iter().enumerate() {
         copy.thread.join().unwrap();
@@ -120,15 +114,15 @@ async fn a_gateway_is_not_ready_before_the_others_can_redirect_clients_to_it() {
         |node_id| GatewayProcess::start(database.url(), &["--node-id", node_id, "--coordinator-lease-ms", "120000"]);
     let is_ready = |gateway: &GatewayProcess| health(gateway.http_address()).status.success();
     let first = start("1");
-    wait("the first gateway", async || is_ready(&first)).await;
+    wait_until("the first gateway", async || is_ready(&first)).await;
     first.send_signal("-STOP");
-    wait("the freeze", async || first.is_stopped()).await;
+    wait_until("the freeze", async || first.is_stopped()).await;
     let second = start("2");
     // The Kafka port responds only after the gateway has registered.
     connect(&second, "test").await;
     assert!(!is_ready(&second));
     first.send_signal("-CONT");
-    wait("the second gateway", async || is_ready(&second)).await;
+    wait_until("the second gateway", async || is_ready(&second)).await;
     let request = MetadataRequest::default().with_topics(Some(Vec::new()));
     assert_eq!(connect(&first, "test").await.call(12, request).await.brokers.len(), 2);
 }
@@ -195,7 +189,8 @@ async fn add_offsets(
 }
 
 async fn commit_offsets(client: &mut Client, offsets: TxnOffsetCommitRequest) {
-    wait("the offsets", async || client.call(2, offsets.clone()).await.topics[0].partitions[0].error_code == 0).await;
+    wait_until("the offsets", async || client.call(2, offsets.clone()).await.topics[0].partitions[0].error_code == 0)
+        .await;
 }
 
 async fn connect(gateway: &GatewayProcess, software: &'static str) -> Client {
@@ -208,7 +203,7 @@ async fn connect(gateway: &GatewayProcess, software: &'static str) -> Client {
 async fn brokers(gateway: &GatewayProcess, count: usize) {
     let mut client = Client::connect(gateway.address()).await;
     let request = MetadataRequest::default().with_topics(Some(Vec::new()));
-    wait("the brokers", async || client.call(12, request.clone()).await.brokers.len() == count).await;
+    wait_until("the brokers", async || client.call(12, request.clone()).await.brokers.len() == count).await;
 }
 
 fn fill_input(bootstrap: &str) {
@@ -224,7 +219,7 @@ async fn progress(loops: &[CopyLoop], event: &str) {
     let targets: Vec<_> = loops.iter().map(|copy| copy.commits.load(Ordering::Relaxed) + 2).collect();
     let started = std::time::Instant::now();
     for (number, (copy, target)) in loops.iter().zip(targets).enumerate() {
-        wait(&format!("a commit of loop {number} after {event}"), async || {
+        wait_until(&format!("a commit of loop {number} after {event}"), async || {
             assert!(!copy.thread.is_finished(), "loop {number} failed after {event}");
             copy.commits.load(Ordering::Relaxed) >= target
         })

@@ -6,7 +6,7 @@ use std::{
         Arc,
         atomic::{AtomicBool, Ordering},
     },
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use rdkafka::{
@@ -15,6 +15,7 @@ use rdkafka::{
     error::KafkaError,
     types::RDKafkaErrorCode,
 };
+use testkit::Wait;
 
 /// Topic and partition.
 pub type Place = (&'static str, i32);
@@ -25,9 +26,6 @@ pub type Log = Vec<(i64, String)>;
 /// The last record of each partition, after which its readers end.
 pub const CLOSED: &str = "closed";
 
-/// Longer than anything that is killed is away.
-const PATIENCE: Duration = Duration::from_secs(120);
-
 /// Reads all of `places` from the beginning until each of them is [`CLOSED`].
 pub fn read(bootstrap: &str, isolation_level: &str, places: &[Place]) -> BTreeMap<Place, Log> {
     let consumer = consumer(bootstrap, isolation_level);
@@ -37,17 +35,17 @@ pub fn read(bootstrap: &str, isolation_level: &str, places: &[Place]) -> BTreeMa
     }
     consumer.assign(&assignment).unwrap();
     let mut logs: BTreeMap<Place, Log> = places.iter().map(|place| (*place, Log::new())).collect();
-    let (mut open, mut last) = (places.len(), Instant::now());
+    let (mut open, mut wait) = (places.len(), Wait::start());
     while open > 0 {
         let message = match consumer.poll(Duration::from_millis(100)) {
             Some(Ok(message)) => message,
             Some(Err(error)) if !is_outage(&error) => panic!("{isolation_level}: {error}"),
             _ => {
-                assert!(last.elapsed() < PATIENCE, "{isolation_level}: {open} of {places:?} have no end");
+                wait.check(format!("{isolation_level}: {open} of {places:?} have no end"));
                 continue;
             }
         };
-        last = Instant::now();
+        wait = Wait::start();
         let place = places.iter().find(|place| **place == (message.topic(), message.partition())).unwrap();
         let log = logs.get_mut(place).unwrap();
         let before = log.last().map_or(-1, |(offset, _)| *offset);

@@ -16,6 +16,7 @@ use rdkafka::{
     types::RDKafkaErrorCode,
 };
 use sqlx::{Connection, PgConnection, Row};
+use testkit::PATIENCE;
 use tokio::task::JoinHandle;
 
 /// How often something is killed: `CHAOS_ROUNDS`, or a number that fits into every test run.
@@ -124,7 +125,7 @@ async fn produce(
         }
         tokio::time::sleep(pause).await;
     }
-    let flushing = tokio::task::spawn_blocking(move || producer.flush(Duration::from_secs(60)));
+    let flushing = tokio::task::spawn_blocking(move || producer.flush(PATIENCE));
     let mut acked = Vec::new();
     for (value, delivery) in deliveries {
         let delivered = delivery.await.unwrap().unwrap_or_else(|(error, _)| panic!("record {value}: {error}"));

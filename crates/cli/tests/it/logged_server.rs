@@ -4,11 +4,11 @@ use std::{
     io::{BufRead, BufReader},
     process::Child,
     sync::mpsc,
-    time::{Duration, Instant},
+    time::Instant,
 };
 
 use serde_json::Value;
-use testkit::TestDatabase;
+use testkit::{PATIENCE, TestDatabase};
 
 use crate::commands::gateway;
 
@@ -38,9 +38,9 @@ impl Server {
 
     /// Returns the next log lines, up to and including the first whose message starts with `message`.
     pub fn read_until(&self, message: &str) -> Vec<Value> {
-        let deadline = Instant::now() + Duration::from_secs(60);
+        let started = Instant::now();
         let mut lines = Vec::new();
-        while let Ok(line) = self.log.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
+        while let Ok(line) = self.log.recv_timeout(PATIENCE.saturating_sub(started.elapsed())) {
             let line: Value = serde_json::from_str(&line).expect(&line);
             let found = line["message"].as_str().is_some_and(|text| text.starts_with(message));
             lines.push(line);

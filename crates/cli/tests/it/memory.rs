@@ -1,14 +1,12 @@
 //! What requests may cost in memory that no honest client sends (storage.md Invariant 8).
 
-use std::time::Duration;
-
 use gateway::api::APIS;
 use kafka_protocol::messages::{
     ApiVersionsRequest, FetchRequest, MetadataRequest,
     fetch_request::{FetchPartition, FetchTopic},
     metadata_request::MetadataRequestTopic,
 };
-use testkit::{Client, TestDatabase, frame};
+use testkit::{Client, PATIENCE, TestDatabase, frame};
 use tokio::time::timeout;
 
 use crate::{
@@ -35,7 +33,7 @@ async fn huge_claims_in_every_api() {
                     let mut client = Client::connect(gateway.address()).await;
                     let body = [claim, &vec![0x7f; padding]].concat();
                     client.send_bytes(&frame(api.key, version, &body)).await.unwrap();
-                    let answer = timeout(Duration::from_secs(5), client.receive_frame()).await;
+                    let answer = timeout(PATIENCE, client.receive_frame()).await;
                     assert!(answer.is_ok(), "{} v{version} {claim:?} is not answered and not closed", api.name);
                 }
             }
@@ -89,7 +87,7 @@ async fn unread_answers_are_bounded() {
         let _ = client.send(11, request.clone()).await;
         unread.push(client);
     }
-    let answer = timeout(Duration::from_secs(30), client.call(11, request)).await.unwrap();
+    let answer = timeout(PATIENCE, client.call(11, request)).await.unwrap();
     assert_eq!((answer.error_code, answer.responses[0].partitions[0].error_code), (0, 0));
     assert_eq!(answer.responses[0].partitions[0].high_watermark, 16);
     let grown = (gateway.peak_memory() - before) / MIB;

@@ -9,14 +9,12 @@ use std::{
 
 use fixture::{
     DESIGNATE, Gateway, bare_server, copy_schema, migrate, program, revoke, run, server, standby_of, succeed,
-    temporary_path, try_run, url, values, wait_for_sql,
+    temporary_path, try_run, url, values, wait_on_server,
 };
 use local_postgres::{LocalPostgres, StopMode};
+use testkit::wait_until;
 
-use crate::{
-    chaos_groups::wait,
-    commands::{gateway, text},
-};
+use crate::commands::{gateway, text};
 
 const WAL_FUNCTIONS: &str = "^pg_(current_wal|walfile|last_wal|is_in_recovery)";
 const CONTROL_FUNCTIONS: &str = "^pg_control_";
@@ -33,11 +31,11 @@ async fn subscribe(subscriber: &LocalPostgres, publisher: &LocalPostgres, copy_d
     let sql =
         format!("CREATE SUBSCRIPTION s CONNECTION '{source}' PUBLICATION everything WITH (copy_data = {copy_data})");
     run(subscriber, &sql).await;
-    wait_for_sql(subscriber, "SELECT bool_and(srsubstate IN ('s', 'r')) FROM pg_subscription_rel").await;
+    wait_on_server(subscriber, "SELECT bool_and(srsubstate IN ('s', 'r')) FROM pg_subscription_rel").await;
 }
 
 async fn wait_for_values(server: &LocalPostgres, expected: &[&str]) {
-    wait("the records on another server", async || values(server).await == expected).await;
+    wait_until("the records on another server", async || values(server).await == expected).await;
 }
 
 /// Restarts the primary under two gateways with different host orders, and starts a third one while it is down.
@@ -78,13 +76,13 @@ async fn a_subscriber_on_a_higher_timeline_is_used_only_after_a_switchover() {
     run(&subscriber, "DROP SUBSCRIPTION s").await;
     run(&subscriber, &format!("BEGIN; SAVEPOINT s; {DESIGNATE}; COMMIT")).await;
     for gateway in &gateways {
-        wait("the switchover", async || gateway.log().contains("the PostgreSQL primary has changed")).await;
+        wait_until("the switchover", async || gateway.log().contains("the PostgreSQL primary has changed")).await;
     }
     gateways[0].produce("switched").await;
     assert_eq!(values(&subscriber).await, ["before", "after", "switched"]);
 
     // The former primary still accepts writes, and is the only server that a new gateway sees.
-    wait_for_sql(&primary, "SELECT is_superseded FROM queue.metadata_queue_kafka_origin").await;
+    wait_on_server(&primary, "SELECT is_superseded FROM queue.metadata_queue_kafka_origin").await;
     subscriber.stop(StopMode::Fast).unwrap();
     Gateway::start(4, &[&primary, &subscriber]).wait_for_rejection("another server was designated").await;
     gateways[0].wait_for_rejection("another server was designated").await;
@@ -102,7 +100,7 @@ async fn a_subscriber_from_a_physical_copy_is_not_used_even_without_its_subscrip
 
     wait_for_values(&subscriber, &["before", "after"]).await;
     run(&subscriber, "DROP SUBSCRIPTION s").await;
-    wait("the former subscriber", async || gateways[0].log().contains("a copy of the database")).await;
+    wait_until("the former subscriber", async || gateways[0].log().contains("a copy of the database")).await;
     gateways[0].produce("last").await;
     assert_eq!(values(&primary).await, ["before", "after", "last"]);
 }
@@ -152,7 +150,7 @@ async fn an_upgraded_server_is_used_once_the_other_hosts_are_its_standbys() {
     Gateway::start(1, &[&standby, &new]).produce("after").await;
     let is_recorded = "SELECT o.system_identifier = s.system_identifier \
         FROM queue.metadata_queue_kafka_origin o, pg_control_system() s";
-    wait_for_sql(&new, is_recorded).await;
+    wait_on_server(&new, is_recorded).await;
     standby.stop(StopMode::Fast).unwrap();
     succeed(&mut gateway(&["topics", "--database-url", &url(&[&standby, &new])]));
     assert_eq!(values(&new).await, ["before", "after"]);
@@ -185,7 +183,7 @@ async fn a_primary_on_an_older_timeline_waits_for_the_operator() {
     gateway.produce("third").await;
     assert!(gateway.log().contains("PostgreSQL lost acknowledged records"));
     new.restart().unwrap();
-    wait_for_sql(&new, "SELECT is_superseded FROM queue.metadata_queue_kafka_origin").await;
+    wait_on_server(&new, "SELECT is_superseded FROM queue.metadata_queue_kafka_origin").await;
     gateway.produce("fourth").await;
     assert_eq!(values(&old).await, ["first", "third", "fourth"]);
 }
@@ -197,7 +195,7 @@ async fn a_role_that_cannot_read_timelines_follows_a_failover() {
     revoke(&old, &format!("{WAL_FUNCTIONS}|{CONTROL_FUNCTIONS}")).await;
     let (new, running) = fail_over(&old).await;
     old.restart().unwrap();
-    wait("the former primary", async || running.log().contains("a former primary")).await;
+    wait_until("the former primary", async || running.log().contains("a former primary")).await;
     Gateway::start(2, &[&old, &new]).produce("third").await;
     assert_eq!(values(&new).await, ["first", "second", "third"]);
     new.stop(StopMode::Fast).unwrap();
@@ -216,9 +214,9 @@ async fn a_read_only_primary_is_reported_without_errors_in_the_log() {
     run(&primary, "ALTER SYSTEM SET default_transaction_read_only = on").await;
     primary.stop(StopMode::Fast).unwrap();
     primary.restart().unwrap();
-    wait("a rejected connection", async || gateway.log().contains("the server is read-only")).await;
+    wait_until("a rejected connection", async || gateway.log().contains("the server is read-only")).await;
     let reason = format!("127.0.0.1:{}: read-only", primary.port());
-    wait("the state of each host", async || gateway.readiness().await.contains(&reason)).await;
+    wait_until("the state of each host", async || gateway.readiness().await.contains(&reason)).await;
     standby.promote().unwrap();
     gateway.produce("second").await;
     let log = gateway.log();

@@ -2,7 +2,7 @@
 
 use futures::future::join_all;
 use kafka_protocol::messages::{ApiVersionsRequest, InitProducerIdRequest};
-use testkit::{Client, TestDatabase};
+use testkit::{Client, TestDatabase, wait_until};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
@@ -43,11 +43,5 @@ async fn clients_beyond_the_limit_are_refused_and_all_others_served() {
     assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
 
     clients.truncate(50);
-    for _ in 0..100 {
-        if served(&gateway).await.is_some() {
-            return;
-        }
-        tokio::task::yield_now().await;
-    }
-    panic!("nobody is served in place of those that left");
+    wait_until("a place of a client that left", async || served(&gateway).await.is_some()).await;
 }

@@ -5,16 +5,15 @@ use std::{
     os::unix::fs::MetadataExt,
     path::PathBuf,
     process::{Child, Command, Stdio},
-    time::Duration,
 };
 
-use testkit::TestDatabase;
+use testkit::{TestDatabase, free_port, wait_until};
 
 use crate::{
-    chaos_groups::wait,
     clients::{self, Clients},
     commands::{assert_fails, text},
-    process::{GatewayProcess, free_port},
+    cut_off::coordinators,
+    process::GatewayProcess,
 };
 
 mod settings;
@@ -59,7 +58,7 @@ impl PgBouncer {
             command.args(["--user", "nobody"]); // it refuses to run as root
         }
         let child = command.arg("--quiet").arg(configuration).stdin(Stdio::null()).spawn().unwrap();
-        wait("PgBouncer", async || TcpStream::connect(("127.0.0.1", port)).is_ok()).await;
+        wait_until("PgBouncer", async || TcpStream::connect(("127.0.0.1", port)).is_ok()).await;
         Self { child, directory, port }
     }
 
@@ -109,8 +108,10 @@ async fn two_gateways_serve_behind_a_pooler() {
     };
     let mut gateways = [start("1"), start("2")];
     let clients = Clients::start(&gateways.each_ref(), database.url()).await;
-    tokio::time::sleep(Duration::from_secs(2)).await;
-    clients.progress().await;
+    coordinators(database.url(), 2).await;
+    for _ in 0..10 {
+        clients.progress().await;
+    }
     clients.finish(database.url()).await;
     for gateway in &mut gateways {
         assert!(gateway.terminate().success());

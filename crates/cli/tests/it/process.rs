@@ -2,12 +2,13 @@
 
 use std::{
     fs::File,
-    net::{SocketAddr, TcpListener},
+    net::SocketAddr,
     os::fd::AsRawFd,
     process::{Child, Command, ExitStatus, Stdio},
     sync::LazyLock,
-    time::{Duration, Instant},
 };
+
+use testkit::{PATIENCE, Wait, free_port};
 
 /// Kept open: a build that puts another binary in its place does not change what a long run starts.
 static BINARY: LazyLock<File> =
@@ -36,7 +37,7 @@ impl GatewayProcess {
             [&binary, "serve", "--database-url", database_url, "--listen", &listen, "--http-listen", &http_listen];
         let arguments: Vec<String> =
             command.iter().chain(&fixed).chain(options).map(|&argument| argument.to_owned()).collect();
-        let gateway = Self { child: spawn(&arguments), arguments, port, http_port };
+        let mut gateway = Self { child: spawn(&arguments), arguments, port, http_port };
         gateway.wait_until_it_listens();
         gateway
     }
@@ -91,11 +92,13 @@ impl GatewayProcess {
         self.child = spawn(&self.arguments);
     }
 
-    fn wait_until_it_listens(&self) {
-        let deadline = Instant::now() + Duration::from_secs(30);
-        while std::net::TcpStream::connect(self.address()).is_err() {
-            assert!(Instant::now() < deadline, "the gateway does not listen");
-            std::thread::sleep(Duration::from_millis(20));
+    /// The Kafka port accepts connections before the other ports are bound. HTTP is served once all of them are.
+    fn wait_until_it_listens(&mut self) {
+        let agent = ureq::Agent::from(gateway::local_client(PATIENCE).http_status_as_error(false).build());
+        let wait = Wait::start();
+        while let Err(error) = agent.get(format!("http://{}/health/live", self.http_address())).call() {
+            assert_eq!(self.child.try_wait().unwrap(), None, "the gateway exited");
+            wait.pause_blocking(error);
         }
     }
 }
@@ -108,10 +111,4 @@ impl Drop for GatewayProcess {
 
 fn spawn(arguments: &[String]) -> Child {
     Command::new(&arguments[0]).args(&arguments[1..]).stdin(Stdio::null()).spawn().expect("the gateway's binary starts")
-}
-
-/// Below those that Linux gives to outgoing connections, which could take one before its server listens, also again after a kill.
-pub fn free_port() -> u16 {
-    let is_free = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
-    std::iter::repeat_with(|| rand::random_range(12_000..28_000)).find(is_free).expect("a free port")
 }

@@ -7,10 +7,9 @@ use std::{
 };
 
 use local_postgres::Settings;
-use testkit::TestDatabase;
+use testkit::{TestDatabase, wait_until};
 
 use crate::{
-    chaos_groups::wait,
     commands::{assert_fails, gateway, text},
     process::GatewayProcess,
 };
@@ -37,12 +36,14 @@ async fn a_consumer_replays_a_topic_from_the_standby_in_a_host_list() {
     let process = GatewayProcess::start(&hosts, &options);
 
     let available = format!("replica_available{{replica=\"{standby_host}\"}}");
-    wait("the standby is available", async || metric(&process, &available).is_some_and(|value| value > 0.0)).await;
+    wait_until("the standby is available", async || metric(&process, &available).is_some_and(|value| value > 0.0))
+        .await;
     let mut sql = database.connection().await;
     let insert = "INSERT INTO queue.metadata_queue_message (topic_id, partition_id, routing_key, enqueue_seq, payload) \
         SELECT id, 0, '', seq, seq::text::bytea FROM queue.metadata_queue_topic, generate_series(1, 3) seq";
-    wait("the topic exists", async || sqlx::query(insert).execute(&mut sql).await.unwrap().rows_affected() > 0).await;
-    wait("the standby serves the records", async || {
+    wait_until("the topic exists", async || sqlx::query(insert).execute(&mut sql).await.unwrap().rows_affected() > 0)
+        .await;
+    wait_until("the standby serves the records", async || {
         let kcat =
             Command::new("kcat").args(["-C", "-e", "-q", "-t", "t", "-b", &process.bootstrap()]).output().unwrap();
         // A consumer can start before the gateway has noticed the insert.

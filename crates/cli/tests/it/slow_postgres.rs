@@ -11,11 +11,11 @@ use kafka_protocol::messages::{
     metadata_request::MetadataRequestTopic,
     produce_request::{PartitionProduceData, TopicProduceData},
 };
-use testkit::{Client, TestDatabase};
-use tokio::{task::JoinHandle, time::sleep};
+use testkit::{Client, TestDatabase, wait_until};
+use tokio::{task::JoinSet, time::sleep};
 use wire::batch::{BatchBuilder, TimestampType};
 
-use crate::{chaos_groups::wait, link::Link, process::GatewayProcess, supervised::health};
+use crate::{link::Link, process::GatewayProcess, supervised::health};
 
 const MIB: usize = 1024 * 1024;
 /// `--produce-memory-bytes`
@@ -23,8 +23,8 @@ const BUDGET: usize = 8 * MIB;
 /// Each with one request of a MiB: many times the budget, so that what is kept of all of them stands out against
 /// the buffers that the allocator has not given back yet.
 const PRODUCERS: usize = 192;
-/// Much longer than the first of them takes, much shorter than all of them would.
-const SLOW_TIME: Duration = Duration::from_secs(2);
+/// How long the link stays slow while a small request waits behind the producers.
+const SLOW_TIME: Duration = Duration::from_millis(500);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn producers_are_slowed_with_postgres_and_memory_stays_bounded() {
@@ -41,35 +41,28 @@ async fn producers_are_slowed_with_postgres_and_memory_stays_bounded() {
     let before = gateway.peak_memory();
 
     link.slow_down(Duration::from_millis(20));
-    let producers: Vec<_> = (0..PRODUCERS).map(|_| tokio::spawn(produce_much(gateway.address()))).collect();
-    let mut slow = Duration::ZERO;
-    let sampled = async {
-        // The first may still come before the producers.
-        while slow <= Duration::from_millis(200) && !producers.iter().all(JoinHandle::is_finished) {
-            slow = slow.max(latency(&mut client).await);
-        }
-    };
+    let mut producers: JoinSet<_> = (0..PRODUCERS).map(|_| produce_much(gateway.address())).collect();
+    let mut throttled = 0;
+    while throttled == 0 {
+        throttled = producers.join_next().await.expect("nobody was asked to wait").unwrap();
+    }
     let recovered = async {
+        wait_until("slow, but it serves", async || health(gateway.http_address()).status.success()).await;
         sleep(SLOW_TIME).await;
-        assert!(health(gateway.http_address()).status.success(), "slow, but it serves");
         link.slow_down(Duration::ZERO);
     };
-    tokio::join!(sampled, recovered);
-    let mut throttled = 0;
-    for producer in producers {
-        throttled = throttled.max(producer.await.unwrap());
-    }
+    let (slow, ()) = tokio::join!(latency(&mut client), recovered);
+    producers.join_all().await;
     let grown = gateway.peak_memory() - before;
-    println!("{quick:?}, then {slow:?}; throttled by up to {throttled} ms; {} MiB more memory", grown / MIB as u64);
+    println!("{quick:?}, then {slow:?}; throttled by {throttled} ms; {} MiB more memory", grown / MIB as u64);
     assert!(slow > Duration::from_millis(200), "{slow:?}");
-    assert!(throttled > 0, "nobody was asked to wait");
     assert!(grown < (PRODUCERS * MIB / 2) as u64, "{grown} bytes for {PRODUCERS} MiB that wait");
-    wait("quick appends", async || latency(&mut client).await < slow / 4).await;
+    wait_until("quick appends", async || latency(&mut client).await < slow / 4).await;
 
     link.cut();
-    wait("not ready", async || !health(gateway.http_address()).status.success()).await;
+    wait_until("not ready", async || !health(gateway.http_address()).status.success()).await;
     link.resume();
-    wait("ready", async || health(gateway.http_address()).status.success()).await;
+    wait_until("ready", async || health(gateway.http_address()).status.success()).await;
 }
 
 pub fn name() -> TopicName {

@@ -3,14 +3,11 @@
 use std::{
     os::unix::net::UnixDatagram,
     process::{Command, Output},
-    time::{Duration, Instant},
 };
 
-use testkit::TestDatabase;
+use testkit::{PATIENCE, TestDatabase, wait_until_blocking};
 
 use crate::process::GatewayProcess;
-
-const PATIENCE: Duration = Duration::from_secs(30);
 
 /// A socket as systemd makes it, with a path or an abstract name, and the assignment of the variable that names it.
 fn service_manager(is_abstract: bool) -> (UnixDatagram, String) {
@@ -49,8 +46,7 @@ async fn a_service_manager_is_told_of_start_and_end_and_health_succeeds_in_betwe
     let (socket, variable) = service_manager(false);
     let mut gateway = GatewayProcess::start_under(&["env", &variable], database.url(), &[]);
     assert_eq!(next(&socket), "READY=1");
-    let healthy = health(gateway.http_address());
-    assert!(healthy.status.success(), "{healthy:?}");
+    wait_until_blocking("health", || health(gateway.http_address()).status.success());
     assert!(gateway.terminate().success());
     assert_eq!(next(&socket), "STOPPING=1");
     let gone = health(gateway.http_address());
@@ -74,8 +70,8 @@ fn without_postgres_a_gateway_has_started_and_is_not_healthy() {
 #[test]
 fn health_does_not_wait_for_ever() {
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let started = Instant::now();
-    let output = health(silent.local_addr().unwrap());
+    let mut limited = Command::new("timeout");
+    limited.args([&PATIENCE.as_secs().to_string(), env!("CARGO_BIN_EXE_pgqueue-gateway"), "health", "--http-listen"]);
+    let output = limited.arg(silent.local_addr().unwrap().to_string()).output().unwrap();
     assert_eq!(output.status.code(), Some(1), "{output:?}");
-    assert!(started.elapsed() < PATIENCE, "{:?}", started.elapsed());
 }

@@ -5,7 +5,6 @@ use std::{
     io::Read,
     process::{Child, Command},
     sync::{Arc, Mutex},
-    time::Duration,
 };
 
 use axum::{Router, body::Bytes, http::HeaderMap, routing::post};
@@ -21,15 +20,10 @@ use rdkafka::{
     message::{Header, Headers, OwnedHeaders},
     producer::{FutureProducer, FutureRecord},
 };
-use testkit::TestDatabase;
+use testkit::{PATIENCE, TestDatabase, free_port};
 use tokio::{net::TcpListener, time::timeout};
 
-use crate::{
-    commands::{assert_fails, gateway, text},
-    process::free_port,
-};
-
-const PATIENCE: Duration = Duration::from_secs(30);
+use crate::commands::{assert_fails, gateway, text};
 
 /// Receives by OTLP what is sent with the right header.
 struct Collector {

@@ -1,12 +1,9 @@
 //! `--version`, `check` and the console report each gateway's version, also during a rolling upgrade.
 
-use std::time::Duration;
-
 use serde_json::Value;
-use testkit::TestDatabase;
+use testkit::{PATIENCE, TestDatabase, wait_until};
 
 use crate::{
-    chaos_groups::wait,
     commands::{gateway, text},
     process::GatewayProcess,
 };
@@ -30,7 +27,7 @@ fn check(url: &str) -> String {
 
 /// Whether `check` and the console of `asked` both list exactly these gateways, as (node ID, port, version).
 fn both_list(database: &TestDatabase, asked: &GatewayProcess, expected: &[(i64, u16, Option<&str>)]) -> bool {
-    let agent = ureq::Agent::from(gateway::local_client(Duration::from_secs(60)).build());
+    let agent = ureq::Agent::from(gateway::local_client(PATIENCE).build());
     let Ok(mut response) = agent.get(format!("http://{}/console/api/v1/overview", asked.http_address())).call() else {
         return false;
     };
@@ -59,19 +56,19 @@ async fn three_gateways_are_listed_and_an_older_one_does_not_inherit_a_version()
     let current = |node_id, process: &GatewayProcess| (node_id, process.address().port(), Some(VERSION));
     let (first, second, mut third) = (start("1"), start("2"), start("3"));
     let upgraded = [current(1, &first), current(2, &second), current(3, &third)];
-    wait("three versions", async || both_list(&database, &first, &upgraded)).await;
+    wait_until("three versions", async || both_list(&database, &first, &upgraded)).await;
 
     third.kill();
     let mixed = [upgraded[0], upgraded[1], (3, 1, None)];
-    wait("the older gateway", async || {
+    wait_until("the older gateway", async || {
         sqlx::query(OLD_HEARTBEAT).execute(&mut sql).await.unwrap();
         both_list(&database, &second, &mixed)
     })
     .await;
 
-    wait("the older gateway's lease to expire", async || both_list(&database, &first, &upgraded[..2])).await;
+    wait_until("the older gateway's lease to expire", async || both_list(&database, &first, &upgraded[..2])).await;
     third.restart();
-    wait("the upgraded gateway", async || both_list(&database, &third, &upgraded)).await;
+    wait_until("the upgraded gateway", async || both_list(&database, &third, &upgraded)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,13 +1,9 @@
 //! What one gateway does for all, as the time partitions.
 
-use std::time::{Duration, Instant};
-
 use sqlx::{AssertSqlSafe, PgConnection};
-use testkit::TestDatabase;
+use testkit::{TestDatabase, Wait};
 
 use crate::process::GatewayProcess;
-
-const PATIENCE: Duration = Duration::from_secs(20);
 
 /// The time partitions, in the order of time by their names.
 async fn partitions(sql: &mut PgConnection) -> Vec<String> {
@@ -18,21 +14,19 @@ async fn partitions(sql: &mut PgConnection) -> Vec<String> {
 
 /// Waits until a gateway with this node id has slots.
 async fn wait_for_slots(sql: &mut PgConnection, node_id: i32) {
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     let count = "SELECT count(*) FROM queue.metadata_queue_kafka_coordinator_slot s \
                  JOIN queue.metadata_queue_kafka_node n ON n.instance = s.lock_owner WHERE n.node_id = $1";
     while sqlx::query_scalar::<_, i64>(count).bind(node_id).fetch_one(&mut *sql).await.unwrap() == 0 {
-        assert!(Instant::now() < deadline, "node {node_id} has no slots");
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        wait.pause(format!("node {node_id} has no slots")).await;
     }
 }
 
 /// Waits until there are so many.
 async fn wait_for_partitions(sql: &mut PgConnection, count: usize) {
-    let deadline = Instant::now() + PATIENCE;
+    let wait = Wait::start();
     while partitions(sql).await.len() < count {
-        assert!(Instant::now() < deadline, "no gateway has made the partition");
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        wait.pause("no gateway has made the partition").await;
     }
 }
 
@@ -50,7 +44,7 @@ async fn one_gateway_does_it_and_another_takes_over_when_that_was_killed() {
     drop_farthest(&mut sql).await;
     // Only looks at the schema when it starts.
     let start = |node_id| {
-        let options = ["--no-migrate", "--node-id", node_id, "--coordinator-lease-ms", "1000"];
+        let options = ["--no-migrate", "--node-id", node_id];
         GatewayProcess::start(database.url(), &options)
     };
     let mut first = start("1");

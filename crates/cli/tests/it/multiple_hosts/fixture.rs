@@ -12,12 +12,13 @@ use rdkafka::{
     producer::{FutureProducer, FutureRecord},
 };
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
+use testkit::{PATIENCE, wait_until};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
 };
 
-use crate::{chaos_groups::wait, commands::gateway, load::stored, process::GatewayProcess};
+use crate::{commands::gateway, load::stored, process::GatewayProcess};
 
 pub const DESIGNATE: &str = "SELECT queue.metadata_queue_designate_primary()";
 
@@ -73,8 +74,8 @@ pub async fn text_of(server: &LocalPostgres, query: &str) -> String {
     sqlx::query_scalar(AssertSqlSafe(format!("SELECT ({query})::text"))).fetch_one(&mut connection).await.expect(query)
 }
 
-pub async fn wait_for_sql(server: &LocalPostgres, condition: &str) {
-    wait(condition, async || text_of(server, condition).await == "true").await;
+pub async fn wait_on_server(server: &LocalPostgres, condition: &str) {
+    wait_until(condition, async || text_of(server, condition).await == "true").await;
 }
 
 /// Revokes the functions whose names match a regular expression.
@@ -131,13 +132,13 @@ impl Gateway {
     }
 
     pub async fn wait_until_ready(&self) {
-        wait("readiness", async || self.readiness().await.contains("200 OK")).await;
+        wait_until("readiness", async || self.readiness().await.contains("200 OK")).await;
     }
 
     /// Waits until the readiness endpoint and the log give this reason and the remedy.
     pub async fn wait_for_rejection(&self, reason: &str) {
         let explains = |text: String| text.contains(reason) && text.contains(DESIGNATE);
-        wait(reason, async || explains(self.readiness().await) && explains(self.log())).await;
+        wait_until(reason, async || explains(self.readiness().await) && explains(self.log())).await;
     }
 
     /// Returns when the record is acknowledged.
@@ -145,7 +146,8 @@ impl Gateway {
         self.wait_until_ready().await;
         let mut config = ClientConfig::new();
         config.set("bootstrap.servers", self.process.bootstrap()).set("enable.idempotence", "true");
-        let producer: FutureProducer = config.set("message.timeout.ms", "60000").create().unwrap();
+        let producer: FutureProducer =
+            config.set("message.timeout.ms", PATIENCE.as_millis().to_string()).create().unwrap();
         producer.send(FutureRecord::<(), _>::to("t").payload(value), Duration::ZERO).await.unwrap();
     }
 }

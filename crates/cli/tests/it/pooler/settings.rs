@@ -6,7 +6,7 @@ use testkit::TestDatabase;
 use super::{PgBouncer, keeps_track_of_statements};
 
 const SHOW: &str = "SELECT concat_ws(', ', current_setting('synchronous_commit'), current_setting('transaction_isolation'), \
-    current_setting('statement_timeout'), current_setting('plan_cache_mode')) FROM pg_sleep(0.6)";
+    current_setting('statement_timeout'), current_setting('plan_cache_mode')) FROM pg_sleep(3.1)";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn settings_hold_in_a_session_that_the_gateway_has_not_set_up() {
@@ -14,9 +14,9 @@ async fn settings_hold_in_a_session_that_the_gateway_has_not_set_up() {
     let mut admin = database.connection().await;
     let (_, name) = database.url().rsplit_once('/').unwrap();
     let mut defaults =
-        vec!["synchronous_commit = off", "default_transaction_isolation = serializable", "statement_timeout = 500"];
+        vec!["synchronous_commit = off", "default_transaction_isolation = serializable", "statement_timeout = 3000"];
     if admin.server_version_num().unwrap() >= 170_000 {
-        defaults.push("transaction_timeout = 500");
+        defaults.push("transaction_timeout = 3000");
     }
     for default in defaults {
         sqlx::raw_sql(AssertSqlSafe(format!("ALTER DATABASE {name} SET {default}"))).execute(&mut admin).await.unwrap();

@@ -1,9 +1,7 @@
 //! A gateway behind a pooler notifies SQL workers.
 
-use std::time::Duration;
-
 use sqlx::postgres::PgListener;
-use testkit::TestDatabase;
+use testkit::{PATIENCE, TestDatabase};
 use tokio::time::timeout;
 
 use super::{PgBouncer, keeps_track_of_statements};
@@ -26,7 +24,7 @@ async fn a_sql_worker_is_woken_through_a_pooler() {
     for statement in ["SELECT queue.metadata_queue_create_topic('jobs')", receive, send] {
         sqlx::raw_sql(statement).execute(&mut sql).await.unwrap();
     }
-    let notification = timeout(Duration::from_secs(60), listener.recv()).await.unwrap().unwrap();
+    let notification = timeout(PATIENCE, listener.recv()).await.unwrap().unwrap();
     assert_eq!(notification.payload(), "jobs");
     assert_eq!(sqlx::raw_sql(receive).fetch_all(&mut sql).await.unwrap().len(), 1);
     assert!(gateway.terminate().success());

@@ -1,29 +1,35 @@
 //! Gateways, topics and SQL sessions for the tests of stalls.
 
+use std::net::SocketAddr;
+
 use kafka_protocol::messages::{CreateTopicsRequest, create_topics_request::CreatableTopic};
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
-use testkit::{Client, TestDatabase};
+use testkit::{Client, TestDatabase, wait_until};
 
 use super::requests::{commit, fetch, plain, produce, text};
-use crate::{chaos_groups::wait, process::GatewayProcess, supervised::health};
+use crate::{process::GatewayProcess, supervised::health};
 
 /// Starts a gateway and creates topics, whose ids count from 1.
 pub async fn start(url: &str, options: &[&str], topics: &[&str]) -> GatewayProcess {
     let gateway = GatewayProcess::start(url, &[&["--message-max-bytes", "50000000"], options].concat());
-    wait("ready", async || health(gateway.http_address()).status.success()).await;
-    for name in topics {
-        let topic = CreatableTopic::default().with_name(text(name)).with_num_partitions(1).with_replication_factor(1);
-        let request = CreateTopicsRequest::default().with_topics(vec![topic]);
-        assert_eq!(Client::connect(gateway.address()).await.call(5, request).await.topics[0].error_code, 0);
-    }
+    wait_until("ready", async || health(gateway.http_address()).status.success()).await;
+    create_topics(gateway.address(), topics).await;
     gateway
 }
 
+pub async fn create_topics(gateway: SocketAddr, topics: &[&str]) {
+    for name in topics {
+        let topic = CreatableTopic::default().with_name(text(name)).with_num_partitions(1).with_replication_factor(1);
+        let request = CreateTopicsRequest::default().with_topics(vec![topic]);
+        assert_eq!(Client::connect(gateway).await.call(5, request).await.topics[0].error_code, 0);
+    }
+}
+
 /// Produces to, fetches from and commits an offset for the topic `other`.
-pub async fn assert_other_topic_works(gateway: &GatewayProcess) {
-    assert_eq!(produce(gateway.address(), "other", plain(1, 1)).await, 0);
-    assert_eq!(fetch(gateway.address(), "other").await, 0);
-    assert_eq!(commit(gateway.address(), "other".to_owned(), "other", 1).await, 0);
+pub async fn assert_other_topic_works(gateway: SocketAddr) {
+    assert_eq!(produce(gateway, "other", plain(1, 1)).await, 0);
+    assert_eq!(fetch(gateway, "other").await, 0);
+    assert_eq!(commit(gateway, "other".to_owned(), "other", 1).await, 0);
 }
 
 /// A session in whose statements `@` stands for the schema and the table prefix.
@@ -50,7 +56,7 @@ impl Sql {
 
     pub async fn wait_for_sessions(&mut self, minimum: i64, condition: &str) {
         let from = format!("pg_stat_activity WHERE datname = current_database() AND {condition}");
-        wait(condition, async || self.count(&from).await >= minimum).await;
+        wait_until(condition, async || self.count(&from).await >= minimum).await;
     }
 
     /// Holds every change of a message row that matches `condition`, until [`Sql::open_gate`].

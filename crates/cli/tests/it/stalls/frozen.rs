@@ -1,6 +1,6 @@
 //! A gateway stopped with SIGSTOP while it holds locks.
 
-use testkit::TestDatabase;
+use testkit::{TestDatabase, wait_until};
 use tokio::spawn;
 use wire::batch::ProducerFields;
 
@@ -8,10 +8,7 @@ use super::{
     fixture::{Sql, start},
     requests::{batch, commit_transaction, init_transactions, plain, produce},
 };
-use crate::{
-    chaos_groups::wait,
-    pooler::{PgBouncer, keeps_track_of_statements},
-};
+use crate::pooler::{PgBouncer, keeps_track_of_statements};
 
 /// More than the socket buffers between a gateway and PostgreSQL hold.
 const MEGABYTES: i64 = 40;
@@ -92,7 +89,7 @@ async fn freeze_and_resume(database: &TestDatabase, url: &str, is_alone: bool) {
     interrupted.push(spawn(commit_transaction(frozen, "idle", idle_producer)));
     sql.wait_for_sessions(4, AT_GATE).await;
     gateway.send_signal("-STOP");
-    wait("the gateway stops", async || gateway.is_stopped()).await;
+    wait_until("the gateway stops", async || gateway.is_stopped()).await;
     sql.open_gate().await;
     // A running peer may terminate these sessions before the test sees them.
     if is_alone {
@@ -107,10 +104,10 @@ async fn freeze_and_resume(database: &TestDatabase, url: &str, is_alone: bool) {
     };
     let live = second.address();
     for (topic, batch) in &batches {
-        wait(topic, async || produce(live, topic, batch.clone()).await == 0).await;
+        wait_until(topic, async || produce(live, topic, batch.clone()).await == 0).await;
     }
     for (id, producer) in [("ending", producer), ("idle", idle_producer)] {
-        wait(id, async || commit_transaction(live, id, producer).await == 0).await;
+        wait_until(id, async || commit_transaction(live, id, producer).await == 0).await;
     }
 
     gateway.send_signal("-CONT");
@@ -118,7 +115,7 @@ async fn freeze_and_resume(database: &TestDatabase, url: &str, is_alone: bool) {
         assert_ne!(request.await.unwrap(), 0, "an interrupted request was acknowledged");
     }
     sent.await.unwrap();
-    wait("the gateway resumes", async || produce(frozen, "sent", batches[1].1.clone()).await == 0).await;
+    wait_until("the gateway resumes", async || produce(frozen, "sent", batches[1].1.clone()).await == 0).await;
     for (topic, records) in [(1, MEGABYTES), (2, 200), (3, MEGABYTES), (4, 3)] {
         assert_eq!(sql.count(&format!("@message WHERE topic_id = {topic}")).await, records, "topic {topic}");
     }

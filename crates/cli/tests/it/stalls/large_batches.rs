@@ -23,7 +23,7 @@ async fn large_batches_leave_a_writer_for_other_topics() {
         sql.wait_for_sessions(busy_writers, "wait_event = 'advisory'").await;
     }
     for _ in 0..5 {
-        assert_other_topic_works(&gateway).await;
+        assert_other_topic_works(gateway.address()).await;
     }
     sql.open_gate().await;
     for request in large {
@@ -52,7 +52,7 @@ async fn batches_that_wait_for_memory_delay_no_other_topic_and_are_all_written()
         let requests = spawn(join_all(batches.concat().into_iter().map(send)));
         sql.wait_for_sessions(1, "wait_event = 'advisory'").await;
         for compression in codecs {
-            assert_other_topic_works(&gateway).await;
+            assert_other_topic_works(gateway.address()).await;
             let small = batch(1, 1, &ProducerFields { compression, ..Default::default() });
             assert_eq!(produce(gateway.address(), "other", small).await, 0);
         }

@@ -6,11 +6,9 @@ use std::{
     io::Write,
     path::PathBuf,
     process::{Child, Command, Output, Stdio},
-    thread::sleep,
-    time::{Duration, Instant},
 };
 
-use crate::process::free_port;
+use testkit::{free_port, wait_until_blocking};
 
 pub struct Broker {
     /// Contains the log directory, the process's output and the test's files.
@@ -62,7 +60,7 @@ impl Broker {
     }
 
     pub fn wait_for_output(&mut self, text: &str) {
-        wait_until(text, || {
+        wait_until_blocking(text, || {
             let has_exited = self.child.as_mut().unwrap().try_wait().unwrap().is_some();
             let output = self.output();
             assert!(!has_exited || output.contains(text), "{output}");
@@ -81,7 +79,7 @@ impl Broker {
     }
 
     pub fn exit_code(&mut self) -> Option<i32> {
-        wait_until("the process exits", || self.child.as_mut().unwrap().try_wait().unwrap().is_some());
+        wait_until_blocking("the process exits", || self.child.as_mut().unwrap().try_wait().unwrap().is_some());
         self.child.take().unwrap().wait().unwrap().code()
     }
 
@@ -133,12 +131,4 @@ pub fn psql(url: &str, query: &str) -> Output {
 pub fn succeeded(output: Output) -> String {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
-}
-
-pub fn wait_until(event: &str, mut has_happened: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(90);
-    while !has_happened() {
-        assert!(Instant::now() < deadline, "timed out waiting for: {event}");
-        sleep(Duration::from_millis(10));
-    }
 }

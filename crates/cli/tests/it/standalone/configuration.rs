@@ -4,9 +4,9 @@ use kafka_protocol::{
     messages::{DescribeConfigsRequest, MetadataRequest, describe_configs_request::DescribeConfigsResource},
     protocol::StrBytes,
 };
-use testkit::{Client, TestDatabase};
+use testkit::{Client, TestDatabase, wait_until_blocking};
 
-use super::broker::{Broker, kcat, psql, succeeded, wait_until};
+use super::broker::{Broker, kcat, psql, succeeded};
 
 const STATIC_BROKER_CONFIG: i8 = 4;
 const DEFAULT_CONFIG: i8 = 5;
@@ -65,7 +65,9 @@ async fn several_brokers_need_a_shared_database() {
         broker.start();
         assert!(!broker.postgres_dir().exists());
     }
-    wait_until("both brokers are listed", || succeeded(kcat(brokers[0].port, &["-L"], "")).contains(" 2 brokers"));
+    wait_until_blocking("both brokers are listed", || {
+        succeeded(kcat(brokers[0].port, &["-L"], "")).contains(" 2 brokers")
+    });
     brokers[0].produce("1");
     assert_eq!(brokers[1].consume(), "1\n");
 }

@@ -2,8 +2,9 @@
 
 use std::{fs, net::TcpStream, os::unix::fs::MetadataExt, process::Command};
 
-use super::broker::{Broker, psql, signal, succeeded, wait_until};
-use crate::process::free_port;
+use testkit::{free_port, wait_until_blocking};
+
+use super::broker::{Broker, psql, signal, succeeded};
 
 #[test]
 fn records_survive_a_shutdown_and_every_kind_of_kill() {
@@ -51,7 +52,7 @@ fn an_interrupted_first_start_is_repeated() {
     {
         broker.spawn(&["standalone"]);
         let dir = broker.postgres_dir();
-        wait_until(stage, || dir.join(stage).exists() || dir.join("data").exists());
+        wait_until_blocking(stage, || dir.join(stage).exists() || dir.join("data").exists());
         broker.stop(name);
     }
     broker.start();

@@ -2,8 +2,9 @@
 
 use std::process::Output;
 
+use testkit::free_port;
+
 use super::broker::{Broker, kcat, succeeded};
-use crate::process::free_port;
 
 const STORES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../java-config/testdata");
 
