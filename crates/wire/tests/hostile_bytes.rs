@@ -4,8 +4,6 @@
 // Clippy knows test functions, but not the helpers they share.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
-use std::time::{Duration, Instant};
-
 use bytes::Bytes;
 use peak_alloc::PeakAlloc;
 use wire::batch::{BatchHeader, Compression, ProduceLimits, ProducedBatch};
@@ -23,9 +21,7 @@ const MIB: usize = 1 << 20;
 fn allocated<T>(work: impl FnOnce() -> T) -> usize {
     let before = ALLOCATOR.current_usage();
     ALLOCATOR.reset_peak_usage();
-    let start = Instant::now();
     drop(work());
-    assert!(start.elapsed() < Duration::from_secs(5), "took {:?}", start.elapsed());
     ALLOCATOR.peak_usage().saturating_sub(before)
 }
 

@@ -4,19 +4,16 @@ use std::{
     fs,
     path::{Path, PathBuf},
     process::Stdio,
-    time::Duration,
 };
 
-use testkit::TestGateway;
+use testkit::{PATIENCE, TestGateway, Wait};
 use tokio::{
     io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader},
     process::{Child, ChildStderr, ChildStdin, ChildStdout, Command},
-    time::{Instant, sleep, timeout},
+    time::timeout,
 };
 
 pub(crate) const BINARY: &str = env!("CARGO_BIN_EXE_pgqueue-kafka-tools");
-
-const TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Debug)]
 pub(crate) struct Output {
@@ -61,7 +58,7 @@ impl Process {
     }
 
     pub(crate) async fn write(&mut self, text: &str) {
-        timeout(TIMEOUT, self.stdin.as_mut().unwrap().write_all(text.as_bytes())).await.unwrap().unwrap();
+        timeout(PATIENCE, self.stdin.as_mut().unwrap().write_all(text.as_bytes())).await.unwrap().unwrap();
     }
 
     pub(crate) async fn line(&mut self) -> String {
@@ -92,7 +89,7 @@ impl Process {
     pub(crate) async fn finish(mut self) -> Output {
         self.stdin = None;
         let all = async { tokio::join!(self.child.wait(), read_rest(self.stdout), read_rest(Some(self.stderr))) };
-        let (status, stdout, stderr) = timeout(TIMEOUT, all).await.expect("the tool exits");
+        let (status, stdout, stderr) = timeout(PATIENCE, all).await.expect("the tool exits");
         let status = status.unwrap();
         let Some(code) = status.code() else { panic!("the tool was killed by {status}; standard error:\n{stderr}") };
         Output { code, stdout, stderr }
@@ -101,7 +98,7 @@ impl Process {
 
 async fn read_line(reader: &mut BufReader<impl AsyncRead + Unpin>) -> String {
     let mut line = String::new();
-    timeout(TIMEOUT, reader.read_line(&mut line)).await.expect("the tool prints a line").unwrap();
+    timeout(PATIENCE, reader.read_line(&mut line)).await.expect("the tool prints a line").unwrap();
     line.strip_suffix('\n').expect("the tool is still running").to_owned()
 }
 
@@ -141,14 +138,13 @@ impl Tools {
 
     /// Repeats a command until its standard output satisfies `condition`.
     pub(crate) async fn until(&self, line: &str, condition: impl Fn(&str) -> bool) {
-        let deadline = Instant::now() + TIMEOUT;
+        let wait = Wait::start();
         loop {
             let output = self.run(line).await;
             if condition(&output.stdout) {
                 return;
             }
-            assert!(Instant::now() < deadline, "{line}: {output:?}");
-            sleep(Duration::from_millis(50)).await;
+            wait.pause(format!("{line}: {output:?}")).await;
         }
     }
 }
