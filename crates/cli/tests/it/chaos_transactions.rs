@@ -31,6 +31,7 @@ use crate::{
     link::Link,
     load::rounds,
     process::GatewayProcess,
+    supervised::health,
 };
 
 const TOPICS: [&str; 2] = ["giro", "savings"];
@@ -54,6 +55,9 @@ async fn a_transfer_is_seen_whole_or_not_at_all() {
     let postgres = LocalPostgres::start(&dir, Settings { ephemeral: true, ..Settings::default() }).unwrap();
     let link = Link::to(postgres.port()).await;
     let mut gateways = start_gateways(&postgres, &link);
+    // Readers fail on a topic that does not exist yet.
+    wait_until("the topics", async || gateways.iter().all(|gateway| health(gateway.http_address()).status.success()))
+        .await;
     let bootstrap = gateways.each_ref().map(GatewayProcess::bootstrap).join(",");
     let is_closing = Arc::new(AtomicBool::new(false));
     let clerks: Vec<_> = (0..CLERKS)
