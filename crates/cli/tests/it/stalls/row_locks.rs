@@ -42,7 +42,7 @@ async fn start_without_timeouts(
 }
 
 async fn gateway_with(profile: SchemaProfile) -> (TestDatabase, Handle) {
-    start_without_timeouts(profile, &[&["other"], &LOCKED[..]].concat(), |_| {}).await
+    Box::pin(start_without_timeouts(profile, &[&["other"], &LOCKED[..]].concat(), |_| {})).await
 }
 
 /// Sends a request per locked topic. The other topic must work before any of them ends, and all succeed after the unlock.
@@ -103,11 +103,12 @@ async fn locked_rows_delay_only_their_own_transactions() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn batches_of_a_locked_topic_do_not_keep_the_produce_memory() {
-    let (database, gateway) = start_without_timeouts(SchemaProfile::Datahub, &["other", "a"], |config| {
+    let small_budget = |config: &mut Config| {
         (config.server.limits.produce_memory_bytes, config.server.limits.max_request_bytes) = (9_000_000, 9_000_000);
         config.server.topics.message_max_bytes = 9_000_000;
-    })
-    .await;
+    };
+    let (database, gateway) =
+        Box::pin(start_without_timeouts(SchemaProfile::Datahub, &["other", "a"], small_budget)).await;
     let _holder = Sql::open(&database, "BEGIN; SELECT FROM @topic WHERE id = 2 FOR UPDATE").await;
     // Only the shortage of memory can end this wait.
     assert_eq!(produce(gateway.kafka_addr(), "a", plain(8, 1_000_000)).await, ErrorCode::NotEnoughReplicas.code());

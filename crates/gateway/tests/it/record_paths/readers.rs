@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use base64::{Engine, prelude::BASE64_STANDARD};
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Row, postgres::PgRow};
+use testkit::LONG_WAIT_MS;
 use wire::batch::{BatchView, Compression, Records, TimestampType};
 
 use super::{Paths, Record, Topic, record};
 use crate::{
     console::Api,
     samples::fetch,
-    share_consumer::{Consumer, LONG_WAIT_MS, partitions},
+    share_consumer::{Consumer, partitions},
 };
 
 /// The SQL readers, `records` first. Small limits cut batches, and let `receive` use its fast path.

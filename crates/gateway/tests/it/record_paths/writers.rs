@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use wire::batch::{BatchBuilder, Compression, ProducerFields, TimestampType};
 
 use super::{Paths, Record, Topic};
-use crate::{console::Api, group_requests::text, samples::produce, two_gateways::PATIENCE};
+use crate::{console::Api, group_requests::text, samples::produce};
 
 /// The timestamp that Kafka producers send.
 pub(super) const CREATE_TIME: i64 = 1_700_000_000_123;
@@ -28,6 +28,7 @@ pub(super) enum Writer {
 }
 
 use Writer::*;
+use testkit::PATIENCE;
 
 impl Writer {
     pub(super) fn all() -> impl Iterator<Item = Writer> {
