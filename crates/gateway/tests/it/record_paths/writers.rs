@@ -5,6 +5,7 @@ use std::time::Duration;
 use base64::{Engine, prelude::BASE64_STANDARD};
 use kafka_protocol::messages::{EndTxnRequest, InitProducerIdRequest};
 use serde_json::{Value, json};
+use testkit::PATIENCE;
 use wire::batch::{BatchBuilder, Compression, ProducerFields, TimestampType};
 
 use super::{Paths, Record, Topic};
@@ -28,7 +29,6 @@ pub(super) enum Writer {
 }
 
 use Writer::*;
-use testkit::PATIENCE;
 
 impl Writer {
     pub(super) fn all() -> impl Iterator<Item = Writer> {
