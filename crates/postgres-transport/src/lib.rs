@@ -20,6 +20,7 @@ mod login;
 mod message;
 mod pipeline;
 mod relay;
+mod rows;
 #[cfg(test)]
 mod test_server;
 
@@ -27,3 +28,4 @@ pub use connection_string::has_password;
 pub use login::{Login, PasswordSource};
 pub use pipeline::{Bind, Bound, CopySink, Pipeline, PipelineError, PipelinedTransaction, Results, Statement, Ticket};
 pub use relay::{Relay, Server, Sockets, TransactionSettings};
+pub use rows::stream_rows;

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use futures::TryStreamExt;
+use postgres_transport::stream_rows;
 use sqlx::{PgConnection, Row};
 
 use super::{
@@ -248,7 +249,7 @@ impl Log {
             .bind(row_limit as i64)
             .bind(seqs.end.get());
         let statement = if has_sizes { statement.bind(room.bytes as i64) } else { statement };
-        let mut rows = statement.bind_bounds(bounds).fetch(connection);
+        let mut rows = stream_rows(statement.bind_bounds(bounds), connection);
         let (mut expected_rows, mut omits_rows) = (row_limit, false);
         let mut read = RowsRead::default();
         let mut next_seq = seqs.start;

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use bytes::{Bytes, BytesMut};
 use futures::TryStreamExt;
+use postgres_transport::stream_rows;
 use sqlx::{Connection, PgConnection, Row};
 
 use super::scope::Scope;
@@ -136,7 +137,7 @@ impl Log {
     ) -> Result<(Bytes, i64), StoreError> {
         let unlimited = ReadLimit { max_bytes: usize::MAX, at_least_one: true };
         let mut batches = RangeBuilder::new(self.cluster.leader_epoch(), unlimited).for_reader(isolation);
-        let (mut rows, mut columns, mut found) = (statement.fetch(connection), None, 0);
+        let (mut rows, mut columns, mut found) = (stream_rows(statement, connection), None, 0);
         while let Some(row) = rows.try_next().await? {
             let columns = match &columns {
                 Some(columns) => columns,
