@@ -63,8 +63,9 @@ test-runner: setup-test ## the runner of the matrix itself
 	cd compat-tests && python3 -m unittest harness.test_harness harness.runner.test_runner
 	cd compat-tests/targets && python3 -m unittest
 
-test-lint: ## the checks of `make lint`
+test-lint: ## the checks of `make lint` and the packaging scripts
 	cd scripts/lint && python3 -m unittest
+	cd packaging && python3 -m unittest
 
 test-docs: $(GATEWAY) ## generated tables are current; `make compat-docs` runs the manual's commands
 	scripts/generate_docs.py --check $(GATEWAY)

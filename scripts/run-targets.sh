@@ -17,7 +17,7 @@ done
 logs=.dev/logs
 mkdir -p "$logs"
 
-# Called by xargs with the options and then the target.
+# shellcheck disable=SC2317 # xargs calls it, with the options and then the target
 run() {
   local target=${*: -1} started=$SECONDS result=ok
   if ((jobs == 1)); then
