@@ -91,9 +91,9 @@ class Client:
             offsets[partition] = offset
         return [offsets[partition] for partition in range(partitions)]
 
-    def fetch(self, topic, partition, offset, max_bytes):
-        """Bytes of records from `offset` on, without waiting for any."""
-        body = struct.pack(">iiiibi", -1, 0, 0, max_bytes, 0, 1) + _string(topic)
+    def fetch(self, topic, partition, offset, max_bytes, wait_ms=0):
+        """Bytes of records from `offset` on, waiting up to `wait_ms` for the first."""
+        body = struct.pack(">iiiibi", -1, wait_ms, 1, max_bytes, 0, 1) + _string(topic)
         body += struct.pack(">iiqi", 1, partition, offset, max_bytes)
         answer = self.call(1, 4, body)
         answer.int32(), answer.int32(), answer.string(), answer.int32(), answer.int32()

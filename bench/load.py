@@ -111,6 +111,8 @@ class Sizes:
     end_to_end_seconds: int = 25
     end_to_end_flush_seconds: int = 5
     java_end_to_end_records: int = 1_000
+    deliveries: int = 200
+    stalled_connections: int = 9_000
     tail_seconds: int = 20
     idle_consumers: int = 1_000
     idle_groups: int = 50
@@ -178,7 +180,7 @@ class Sizes:
 QUICK = Sizes(
     wal_files=16, small_records=200_000, large_records=40_000, java_records=100_000, cold_records=200_000,
     transaction_records=50_000, producers=40, window_seconds=5, latency_seconds=5, end_to_end_warm_up_seconds=3, end_to_end_seconds=10, end_to_end_flush_seconds=3,
-    end_to_end_jvm_warm_up_seconds=5,
+    end_to_end_jvm_warm_up_seconds=5, deliveries=30, stalled_connections=500,
     java_end_to_end_records=200, tail_seconds=8, idle_consumers=100, idle_groups=10, idle_seconds=10,
     table_rows=1_000_000, table_records=100_000, seeks=100, memory_seconds=20, held_seconds=30,
     partitions=(1, 100), groups=(1, 20), growth_records=50_000, growth_idle_seconds=5, startup_idle_seconds=3,

@@ -114,6 +114,17 @@ def end_to_end(run: Run, sizes: Sizes) -> list[str]:
     ]
 
 
+def delivery(run: Run, sizes: Sizes) -> list[str]:
+    writers = {"same gateway": "Produce, on the consumer's gateway", "other gateway": "Produce, on another gateway",
+               "sql": "`send_json` in `psql`",
+               "stalled connections": f"Produce, beside {sizes.stalled_connections:,} connections with an incomplete request"}
+    return [
+        f"""This is the time from the start of a write until a waiting Fetch request returns the record. Each round writes
+        {sizes.deliveries} records, one at a time, with a minimal client.""",
+        lane_table(run, {"Median (ms)": "p50_ms", "p90 (ms)": "p90_ms"}, writers, "Writer"),
+    ]
+
+
 def many_rows(run: Run, sizes: Sizes) -> list[str]:
     return [
         f"""The message table is either empty or filled across 14 time partitions, and retention is off. A client produces
@@ -293,6 +304,7 @@ SECTIONS: dict[str, tuple[str, Callable[[Run, Sizes], list[str]]]] = {
     "cold-read": ("Consuming", cold_read),
     "round-trip": ("Produce latency", round_trip),
     "end-to-end": ("End-to-end latency", end_to_end),
+    "delivery": ("Latency by writer", delivery),
     "network-round-trips": ("Round trips to PostgreSQL", round_trips_section),
     "network-delay": ("Network delay to PostgreSQL", network_delay_section),
     "postgres-settings": ("PostgreSQL settings and version", postgres_settings_section),
