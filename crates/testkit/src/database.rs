@@ -10,12 +10,13 @@ use std::{
         OnceLock,
         atomic::{AtomicU32, Ordering},
     },
+    time::{Duration, SystemTime},
 };
 
 use local_postgres::{LocalPostgres, Settings};
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 use store::{SchemaProfile, Store, StoreConfig};
-use tokio::sync::OnceCell;
+use tokio::sync::Mutex;
 use uuid::Uuid;
 
 /// A database of its own for one test.
@@ -45,14 +46,21 @@ impl TestDatabase {
 
     /// Migrated, with the keys of `profile`.
     pub async fn with_profile(profile: SchemaProfile) -> TestDatabase {
-        static LEAN: OnceCell<String> = OnceCell::const_new();
-        static DATAHUB: OnceCell<String> = OnceCell::const_new();
-        let template = match profile {
-            SchemaProfile::Lean => &LEAN,
-            SchemaProfile::Datahub => &DATAHUB,
+        // A template has the time partitions of the day on which it was migrated.
+        static TEMPLATES: Mutex<Vec<(SchemaProfile, u64, String)>> = Mutex::const_new(Vec::new());
+        let today = wait_for_a_stable_day().await;
+        let mut templates = TEMPLATES.lock().await;
+        let existing = templates.iter().find(|(of, day, _)| (*of, *day) == (profile, today));
+        let template = match existing {
+            Some((.., name)) => name.clone(),
+            None => {
+                let name = build_template(profile).await;
+                templates.push((profile, today, name.clone()));
+                name
+            }
         };
-        let template = template.get_or_init(|| build_template(profile)).await;
-        Self::copy_of(template).await
+        drop(templates);
+        Self::copy_of(&template).await
     }
 
     /// With nothing in it.
@@ -74,6 +82,7 @@ impl TestDatabase {
 
     /// The same with further lines of `postgresql.conf`: name and value.
     pub async fn on_private_server_with(settings: &[(&str, &str)]) -> TestDatabase {
+        wait_for_a_stable_day().await;
         let server = start_server("private", settings);
         let url = server.url();
         let store = connect(&url);
@@ -144,6 +153,7 @@ impl TestDatabase {
     }
 
     async fn copy_of(template: &str) -> TestDatabase {
+        wait_for_a_stable_day().await;
         let name = unique_name("test");
         administrate(&format!("CREATE DATABASE {name} TEMPLATE {template}")).await;
         let url = url_of(&name);
@@ -164,6 +174,19 @@ impl Drop for TestDatabase {
             });
             let _ = dropping.join(); // a left-over database is no failure of the test
         }
+    }
+}
+
+/// Returns the number of the current UTC day. Tests assume that the rows of their own run and of the minute before it are in
+/// one time partition, so none starts from two minutes before midnight until one minute after.
+async fn wait_for_a_stable_day() -> u64 {
+    const DAY_SECONDS: u64 = 86_400;
+    loop {
+        let now = SystemTime::UNIX_EPOCH.elapsed().expect("a clock after 1970").as_secs();
+        if (60..DAY_SECONDS - 120).contains(&(now % DAY_SECONDS)) {
+            return now / DAY_SECONDS;
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
     }
 }
 
