@@ -38,6 +38,8 @@ def postgres(version: int, in_ci: str = "") -> Target:
 TARGETS = (
     Target("slow", "The slow Rust tests: repeated crashes, failovers between hosts, aged databases",
            "make --no-print-directory -C .. test-slow", in_ci="all"),
+    Target("console", "The console in headless Chromium", '../console/run.sh test "$GATEWAY"', in_ci="all"),
+    script("docs", "The commands and client examples in the README and the manual", "operations/docs", in_ci="all"),
     script("recovery", "Restores, failovers and a seeded history of operator actions", "operations/recovery", in_ci="all"),
     postgres(18, in_ci="core modules"),
     *map(postgres, (14, 17, 16, 15)),
@@ -91,9 +93,7 @@ TARGETS = (
            "operations/patroni"),
     script("schema-registry", "The schema registry with Python, Node.js and Go serializers, and with DataHub Actions",
            "applications/schema-registry", in_ci="all"),
-    Target("console", "The console in headless Chromium", '../console/run.sh test "$GATEWAY"', in_ci="all"),
     script("copied", "Kafka's transactional copier under `kill -9`", "applications/kafka-tools", "copied"),
-    script("docs", "The commands and client examples in the README and the manual", "operations/docs", in_ci="all"),
     script("install", "Installing from the package, the tarball and a Git URL", "operations/install"),
     Target("pgbouncer", "Pooler tests on a PgBouncer that tracks prepared statements", "operations/postgres/pgbouncer.sh"),
     Target("pgpool", "Appends through Pgpool-II", "operations/postgres/pgpool.sh"),
