@@ -44,7 +44,7 @@ async fn producers_are_slowed_with_postgres_and_memory_stays_bounded() {
     let mut producers: JoinSet<_> = (0..PRODUCERS).map(|_| produce_much(gateway.address())).collect();
     let mut throttled = 0;
     while throttled == 0 {
-        throttled = producers.join_next().await.expect("nobody was asked to wait").unwrap();
+        throttled = producers.join_next().await.expect("no producer was throttled").unwrap();
     }
     let recovered = async {
         wait_until("slow, but it serves", async || health(gateway.http_address()).status.success()).await;
