@@ -22,7 +22,7 @@ pub(crate) use encoding::{Encoding, original};
 pub(crate) use handle::Database;
 pub use pool::PoolUse;
 pub(crate) use postgres_transport::{
-    Bind, Bound, CopySink, Pipeline, PipelinedTransaction, Results, Statement, Ticket,
+    Bind, Bound, CopySink, Pipeline, PipelinedTransaction, Results, Statement, Ticket, stream_rows,
 };
 pub(crate) use replica_pool::{ReplicaPermit, ReplicaPool, ReplicaSnapshot};
 pub(crate) use role::{act_as, act_as_gateway};

@@ -2,7 +2,6 @@
 
 use bytes::Bytes;
 use futures::TryStreamExt;
-use postgres_transport::stream_rows;
 use sqlx::{PgConnection, Row};
 
 use super::{
@@ -10,6 +9,7 @@ use super::{
     scope::{GROWTH, Scope},
 };
 use crate::{
+    database::stream_rows,
     error::StoreError,
     locator::{BindBounds, TimeBounds},
     log::{

@@ -4,12 +4,11 @@ use std::ops::Range;
 
 use bytes::{Bytes, BytesMut};
 use futures::TryStreamExt;
-use postgres_transport::stream_rows;
 use sqlx::{Connection, PgConnection, Row};
 
 use super::scope::Scope;
 use crate::{
-    database::{Statement, act_as},
+    database::{Statement, act_as, stream_rows},
     error::StoreError,
     locator::{BindBounds, TimeBounds},
     log::{
