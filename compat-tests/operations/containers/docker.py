@@ -125,10 +125,11 @@ def wait_for(name, service, condition):
     container, deadline = Container(name), time.monotonic() + SECONDS
     test = (service.get("healthcheck") or {}).get("test") or image(service["image"]).healthcheck
     while True:
-        if condition == "service_completed_successfully" and container.status == 0:
+        status = container.status  # read once: the container can end between two reads
+        if condition == "service_completed_successfully" and status == 0:
             return
-        if container.status is not None:
-            raise Failed(f"{name} ended with {container.status}\n{tail(container)}")
+        if status is not None:
+            raise Failed(f"{name} ended with {status}\n{tail(container)}")
         is_up = condition != "service_completed_successfully"
         if is_up and (condition == "service_started" or not test or is_healthy(container, test)):
             return
