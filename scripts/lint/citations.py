@@ -64,7 +64,7 @@ def faults(path, text, known, files):
     for match in _THREAD.finditer(text):
         if not match["repository"]:
             found[match.start(), match.group()] = f"{match.group()} of which repository? (owner/name issue 1)"
-    names = {Path(name).name for name in files}
+    names = {name.rpartition("/")[2] for name in files}
     for match in _FILE.finditer(text):
         if Path(match.group()).name not in names:
             found[match.start(), match.group()] = f"there is no {match.group()}"
