@@ -19,10 +19,12 @@ TESTS := test-rust test-datahub test-clients test-metrics test-upgrade test-docs
 TEST_JOBS := 3
 # Name filters of the Rust tests that `make compat` and CI run, but `make test` does not.
 SLOW_TESTS := aged:: browse::scans_return_what chaos cut_off:: multiple_hosts:: failover_clients::
-CARGO_TEST := RUST_TEST_THREADS=$$((2 * $(CORES))) cargo test --workspace --no-fail-fast
+# Most tests spend most of their time waiting. Many more threads would exhaust the connections of the shared test server.
+export RUST_TEST_THREADS ?= 6
+CARGO_TEST := cargo test --workspace --no-fail-fast
 LINTS := lint-rust lint-console lint-scripts lint-docs
 # Maximum number of compatibility targets that run concurrently.
-JOBS := $(if $(CI),3,1)
+JOBS := $(if $(CI),4,1)
 RUN_COMPAT := compat-tests/targets/run.py --gateway $(GATEWAY) --jobs $(JOBS)
 comma := ,
 
@@ -52,7 +54,6 @@ test: ## what Rust, C, Python and PostgreSQL can run; continues after a failure 
 
 test-build: setup-test $(GATEWAY)
 
-# Most tests wait for something most of the time.
 test-rust: setup-test $(GATEWAY)
 	$(CARGO_TEST) -- $(SLOW_TESTS:%=--skip %)
 

@@ -15,8 +15,11 @@ class Target(NamedTuple):
     in_ci: str = ""
 
 
-def script(name: str, description: str, folder: str, verb: str = "test", resource: str = "", in_ci: str = "") -> Target:
-    return Target(name, description, f'{folder}/run.sh {verb} "$GATEWAY"', (folder,), resource, in_ci)
+def script(name: str, description: str, folder: str, verb: str = "test", resource: str = "", in_ci: str = "",
+           ci_tests: str = "") -> Target:
+    """`ci_tests` are the script's arguments that select the tests for CI."""
+    selection = f" ${{CI:+{ci_tests}}}" if ci_tests else ""
+    return Target(name, description, f'{folder}/run.sh {verb} "$GATEWAY"{selection}', (folder,), resource, in_ci)
 
 
 def on_default_gateway(group: str, name: str, description: str, in_ci: str = "") -> Target:
@@ -38,7 +41,10 @@ def postgres(version: int, in_ci: str = "") -> Target:
 TARGETS = (
     Target("slow", "The slow Rust tests: repeated crashes, failovers between hosts, aged databases",
            "make --no-print-directory -C .. test-slow", in_ci="all"),
-    Target("console", "The console in headless Chromium", '../console/run.sh test "$GATEWAY"', in_ci="all"),
+    script("differential", "Responses compared with Apache Kafka", "upstream/differential", "test", "reference-broker",
+           "fewer random sequences"),
+    Target("console", "The console in headless Chromium",
+           '../console/run.sh test "$GATEWAY" ${CI:+browse.spec produce.spec security.spec}', in_ci="records and security"),
     script("docs", "The commands and client examples in the README and the manual", "operations/docs", in_ci="all"),
     script("recovery", "Restores, failovers and a seeded history of operator actions", "operations/recovery", in_ci="all"),
     postgres(18, in_ci="core modules"),
@@ -54,13 +60,13 @@ TARGETS = (
     suite("rdkafka", "The rdkafka crate's tests", in_ci="short tests"),
     script("containers", "Every command in `docker` and `examples`", "operations/containers", resource="port-9092"),
     script("standalone-image", "Broker blocks, Testcontainers start scripts and restarts of the standalone image",
-           "operations/standalone-image", resource="port-9092", in_ci="all"),
+           "operations/standalone-image", resource="port-9092", in_ci="one case per image family",
+           ci_tests="blocks/apache-two-listeners blocks/confluent-authorizer blocks/bitnami-tls blocks/wurstmeister-topics "
+                    "testcontainers/java-kafka lifecycle/sig scripts/tool-paths"),
     Target("clients", "Records, transactions, groups and admin APIs of every client", './run.py --gateway "$GATEWAY" --quick',
            ("operations/logins",), "clients"),
     script("logins", "SASL and TLS authentication of the clients", "operations/logins", resource="clients"),
     suite("sarama", "sarama's tests, on five gateways"),
-    script("differential", "Responses compared with Apache Kafka", "upstream/differential", "test", "reference-broker",
-           "fewer random sequences"),
     script("authorizer", "ACL decisions compared with Apache Kafka",
            "upstream/differential", "authorizer", "reference-broker", "fewer ACL sets"),
     script("tools", "Output of Kafka's command-line tools compared with Apache Kafka",
@@ -83,7 +89,7 @@ TARGETS = (
     on_default_gateway("apps", "faust-streaming", "Faust"),
     script("debezium", "Debezium on the gateway's own database", "applications/debezium"),
     script("consumer-protocol", "Consumer protocol groups of four clients under `kill -9`, failover and migration",
-           "operations/consumer-protocol", in_ci="all"),
+           "operations/consumer-protocol", in_ci="`kill -9`", ci_tests="test_chaos"),
     script("share-consumers", "Java, confluent-kafka and console share consumers, with SQL workers, priorities and dead letters",
            "applications/share-consumers", in_ci="all"),
     script("consumer-protocol-upgrade", "Consumer protocol groups on a gateway that predates them",

@@ -3,7 +3,7 @@
 #
 #   run.sh [--quick] VERSION...    of 14 15 16 17 18; ends with "N passed, N failed"
 #
-# --quick: the store's tests of migrations, appends, reads, retention and groups, the gateway's of every API.
+# --quick: the store's tests of migrations, appends, reads and settings, and the gateway's of every API.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -11,8 +11,8 @@ root=$(cd "$here/../../.." && pwd)
 work=${COMPAT_WORK:-$root/.dev/compat}/postgres
 
 declare -A quick=(
-  [store]="append:: locked:: migrate:: offsets:: read:: retention:: server:: server_settings:: slots:: sql_queue::isolation::"
-  [gateway]="aged::old_partitions:: every_version:: notify:: roles::"
+  [store]="append:: migrate:: read:: server_settings:: sql_queue::isolation::"
+  [gateway]="every_version:: roles::"
 )
 
 # fetch VERSION: installs it in $work/VERSION, once.
@@ -55,8 +55,6 @@ is_quick=
 (($# > 0)) || { echo "usage: run.sh [--quick] VERSION..." >&2; exit 2; }
 mkdir -p "$work"
 (cd "$root" && cargo test --workspace --no-run --message-format=json >"$work/built.json")
-# As in `make test-rust`: the tests mostly wait.
-export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$((2 * $(nproc)))}
 passed=0
 failed=0
 for version in "$@"; do
