@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures how much a stuck party delays the others, and the memory that compressed batches take.
+"""Measures delays from stuck parties, migrations, promotions and idle periods, and the memory that compressed batches take.
 
 Each figure is printed with its ratio to a reference of the same run. Name several binaries to compare them.
 """
@@ -9,6 +9,7 @@ import contextlib
 import gzip
 import signal
 import struct
+import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -18,6 +19,7 @@ from pathlib import Path
 
 from kafka import Client
 from postgres import Postgres
+from standby import Standby
 from harness.gateway import Gateway
 from harness.wait import wait_for
 
@@ -26,6 +28,10 @@ MIB = 1 << 20
 #: Defaults of --produce-memory-bytes and --coordinator-lease-ms.
 BUDGET_MIB, LEASE_SECONDS = 256, 6
 GIVE_UP_SECONDS = 40
+#: The tables as DataHub creates them, with rows.
+DATAHUB_TABLES = Path(__file__).parents[1] / "crates/store/tests/it/sql/datahub_made.sql"
+INSERT = """INSERT INTO queue.metadata_queue_message (topic_id, partition_id, routing_key, enqueue_seq, payload)
+            SELECT id, 0, '', {sequence}, '' FROM queue.metadata_queue_topic WHERE topic_name = '{topic}'"""
 
 
 def varint(number: int) -> bytes:
@@ -159,6 +165,52 @@ class Scenarios:
             load += [partial(produce, gateway, topic, batch(1, 1)) for topic in "ab"]
             report_delay("locked topic rows with 50 groups", gateway, load)
 
+    def migration(self) -> None:
+        reader_seconds, slowest, sequence = 8, 0.0, 200_000
+        self.postgres.create(DATABASE)
+        self.postgres.psql(DATABASE, f"\\i {DATAHUB_TABLES}")
+        with ThreadPoolExecutor() as threads:
+            threads.submit(self.postgres.psql, DATABASE, f"SELECT count(*), pg_sleep({reader_seconds}) FROM queue.metadata_queue_message")
+            self.wait_for_session("wait_event = 'PgSleep'")
+            command = [str(self.binary), "migrate", "--database-url", self.postgres.url(DATABASE)]
+            migrating = threads.submit(subprocess.run, command, check=True, capture_output=True)
+            while not migrating.done():
+                sequence += 1
+                slowest = max(slowest, self.postgres.timed(DATABASE, INSERT.format(topic="MetadataChangeProposal_v1", sequence=sequence)))
+            migrating.result()
+        self.postgres.drop(DATABASE)
+        report("migration behind a long reader, slowest INSERT", slowest, "s", reader_seconds, "the reader's duration")
+
+    def promotion(self) -> None:
+        with Postgres(self.postgres.directory.with_name("primary")) as primary, \
+                Standby(self.postgres.directory.with_name("standby"), primary) as standby:
+            url = primary.url("postgres").replace(f":{primary.port}/", f":{primary.port},127.0.0.1:{standby.port}/")
+            with Gateway(self.binary, ["serve", "--database-url", url], primary.directory / "gateway.log") as gateway:
+                with Client(gateway.kafka) as client:
+                    client.create_topic("a", 1, {})
+                standby.wait_for_replay()
+                primary.kill()
+                standby.pg_ctl("promote", standby.data)
+                start = time.monotonic()
+                requests = {"Produce": partial(produce, gateway, "a", batch(1, 1)), "OffsetCommit": partial(commit, gateway, "g", "a")}
+                for name, request in requests.items():
+                    wait_for(name, request, GIVE_UP_SECONDS, interval=0.02)
+                    report(f"promotion, first {name} after", time.monotonic() - start, "s", LEASE_SECONDS, "the lease")
+
+    def idle(self) -> None:
+        """An INSERT sends no notification, so the gateway has to poll for it."""
+        def delay(offset: int, idle_seconds: float) -> float:
+            received = threads.submit(client.fetch, "a", 0, offset, 1_000, 2_000 * GIVE_UP_SECONDS)
+            time.sleep(idle_seconds)
+            start = time.monotonic()
+            self.postgres.psql(DATABASE, INSERT.format(topic="a", sequence=offset + 1))
+            received.result()
+            return time.monotonic() - start
+
+        with self.installation() as gateway, Client(gateway.kafka, timeout=300) as client, ThreadPoolExecutor() as threads:
+            busy = max(delay(offset, 0.3) for offset in range(5))
+            report("INSERT after 30 idle seconds, fetched after", delay(5, 30), "s", busy, "the slowest of five on a busy topic")
+
     def memory(self) -> None:
         for storage in ("rows", "batches"):
             with self.installation("--default-storage-format", storage) as gateway:
@@ -172,7 +224,7 @@ class Scenarios:
 
 
 def main() -> None:
-    names = ["frozen", "large_batches", "row_lock", "memory"]
+    names = ["frozen", "large_batches", "row_lock", "migration", "promotion", "idle", "memory"]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binaries", nargs="+", type=Path)
     parser.add_argument("--only", action="append", choices=names)
