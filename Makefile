@@ -18,7 +18,8 @@ TESTS := test-rust test-datahub test-clients test-metrics test-upgrade test-docs
 # Maximum number of those targets that run concurrently.
 TEST_JOBS := 3
 # Name filters of the Rust tests that `make compat` and CI run, but `make test` does not.
-SLOW_TESTS := aged:: browse::scans_return_what chaos cut_off:: multiple_hosts:: failover_clients::
+SLOW_TESTS := aged:: browse::scans_return_what chaos cut_off:: multiple_hosts:: failover_clients:: \
+  disk_full:: handover:: promotion:: rolling_restart
 # Most tests spend most of their time waiting. Many more threads would exhaust the connections of the shared test server.
 export RUST_TEST_THREADS ?= 6
 CARGO_TEST := cargo test --workspace --no-fail-fast
@@ -57,7 +58,7 @@ test-build: setup-test $(GATEWAY)
 test-rust: setup-test $(GATEWAY)
 	$(CARGO_TEST) -- $(SLOW_TESTS:%=--skip %)
 
-test-slow: setup-test $(GATEWAY) ## repeated crashes, failovers between hosts, aged databases and large random tests
+test-slow: setup-test $(GATEWAY) ## repeated crashes, restarts and failovers, a full disk, aged databases and large random tests
 	$(CARGO_TEST) --tests -- $(SLOW_TESTS)
 
 test-runner: setup-test ## the runner of the matrix itself
@@ -77,8 +78,8 @@ test-clients: $(if $(CI),setup-compat,setup-test) $(GATEWAY)
 	compat-tests/run.py --gateway $(GATEWAY) --clients $(CLIENTS)$(if $(CI),$(comma)$(CI_CLIENTS)) --quick
 	PGQUEUE_GATEWAY_DEFAULT_STORAGE_FORMAT=batches compat-tests/run.py --gateway $(GATEWAY) --clients $(CLIENTS) --quick --no-groups
 
-test-datahub: setup-test $(GATEWAY) ## a real file from kcat to pgQueue; pgQueue and Kafka on each kind of schema
-	compat-tests/applications/datahub/run.sh all $(GATEWAY)
+test-datahub: setup-test $(GATEWAY) ## pgQueue and Kafka on the default schema; `make compat-datahub` covers the others
+	compat-tests/applications/datahub/run.sh lean $(GATEWAY)
 
 test-upgrade: setup-test $(GATEWAY) ## databases written by released versions are intact after the upgrade
 	compat-tests/operations/upgrade/run.sh test $(GATEWAY)

@@ -39,10 +39,12 @@ def postgres(version: int, in_ci: str = "") -> Target:
 
 #: In starting order: the longest targets and resources come first.
 TARGETS = (
-    Target("slow", "The slow Rust tests: repeated crashes, failovers between hosts, aged databases",
+    Target("slow", "The slow Rust tests: repeated crashes, restarts and failovers, a full disk, aged databases",
            "make --no-print-directory -C .. test-slow", in_ci="all"),
     script("differential", "Responses compared with Apache Kafka", "upstream/differential", "test", "reference-broker",
            "fewer random sequences"),
+    script("datahub", "DataHub's pgQueue client on DataHub's schema, and with a large file", "applications/datahub", "others",
+           in_ci="tables that DataHub created"),
     Target("console", "The console in headless Chromium",
            '../console/run.sh test "$GATEWAY" ${CI:+browse.spec produce.spec security.spec}', in_ci="records and security"),
     script("docs", "The commands and client examples in the README and the manual", "operations/docs", in_ci="all"),

@@ -18,28 +18,32 @@ from sides import Context
 
 
 def main():
-    if len(sys.argv) not in (3, 4):
-        sys.exit("usage: run.sh all BINARY [SERVER_URL]")
-    work, binary, *server_url = sys.argv[1:]
+    if len(sys.argv) not in (4, 5):
+        sys.exit("usage: run.sh all|lean|others BINARY [SERVER_URL]")
+    work, part, binary, *server_url = sys.argv[1:]
+    work = f"{work}/{part}"
     os.makedirs(work, exist_ok=True)
     tally = Tally()
-    tally.run("dev: from start to stop", dev, tally, binary, work, *server_url)
+    tally.run("dev: from start to stop", dev, tally, PARTS[part] - LEFT_OUT, binary, work, *server_url)
     return tally.finish()
 
 
+PARTS = {"lean": {"lean"}, "others": {"real file", "datahub", "migrated"}}
+PARTS["all"] = PARTS["lean"] | PARTS["others"]
 #: Made by the gateway as DataHub makes it: CI has the keys of both others.
 LEFT_OUT = {"datahub"} if "CI" in os.environ else set()
 
 
-def dev(tally, binary, work, server_url=None):
+def dev(tally, chosen, binary, work, server_url=None):
     with dev_gateway(binary, f"{work}/dev.log") as (gateway, url):
-        file = RealFile(Context(url, "queue", "metadata_queue", gateway.kafka), work)
-        for test in file.tests():
-            tally.run(f"dev: a real file {test.__name__}", test)
-        every_schema(tally, binary, work, server_url or url)
+        if "real file" in chosen:
+            file = RealFile(Context(url, "queue", "metadata_queue", gateway.kafka), work)
+            for test in file.tests():
+                tally.run(f"dev: a real file {test.__name__}", test)
+        every_schema(tally, chosen, binary, work, server_url or url)
 
 
-def every_schema(tally, binary, work, server_url):
+def every_schema(tally, chosen, binary, work, server_url):
     """Each kind in a database of its own, that no other has been in; at the same time, since most tests wait for leases."""
     def one(kind, function, schema, prefix):
         database = f"compat_{kind}_{time.time_ns():x}"
@@ -56,7 +60,7 @@ def every_schema(tally, binary, work, server_url):
         ("migrated", made_by_datahub, "queue", "metadata_queue"),
     )
     with ThreadPoolExecutor() as pool:
-        list(pool.map(lambda kind: one(*kind), (kind for kind in kinds if kind[0] not in LEFT_OUT)))
+        list(pool.map(lambda kind: one(*kind), (kind for kind in kinds if kind[0] in chosen)))
 
 
 def serve(binary, context, profile, log):

@@ -15,8 +15,8 @@ old_revision=64ce5e5
 
 build() {
   local folder
-  # The environment of the upgrade tests has the packages that the imported helpers need.
-  for folder in operations/upgrade upstream/differential clients/{java-newest,confluent-kafka,franz-go,platformatic-kafka}; do
+  # The environment of the DataHub tests has the packages that the imported helpers need.
+  for folder in applications/datahub upstream/differential clients/{java-newest,confluent-kafka,franz-go,platformatic-kafka}; do
     "$here/../../$folder/run.sh" build
   done
 }
@@ -24,7 +24,7 @@ build() {
 run() {
   build
   GATEWAY=$(realpath "$1") PYTHONPATH=$here/../..:$common:$here/../recovery:$here/../../applications/datahub:$here/../../upstream/differential \
-    LOGS=$work/logs PYTHONDONTWRITEBYTECODE=1 exec "$compat_work/upgrade/venv/bin/python" "$here/main.py" "${@:2}"
+    LOGS=$work/logs PYTHONDONTWRITEBYTECODE=1 exec "$compat_work/datahub/venv/bin/python" "$here/main.py" "${@:2}"
 }
 
 case "${1:-}:$#" in

@@ -10,8 +10,8 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 source "$here/../../harness/common/python-client.sh"
 
 build() {
-  # The environment of the upgrade tests has the packages that the imported helpers need.
-  "$here/../upgrade/run.sh" build
+  # The environment of the DataHub tests has the packages that the imported helpers need.
+  "$here/../../applications/datahub/run.sh" build
   "$here/../../harness/apache-kafka/server.sh" jars >/dev/null
 }
 
@@ -21,7 +21,7 @@ case "${1:-}:$#" in
     build
     GATEWAY=$(realpath "$2") LOGS=$compat_work/queues/logs PYTHONDONTWRITEBYTECODE=1 \
       PYTHONPATH=$here:$here/../..:$common:$here/../recovery:$here/../../applications/datahub:$here/../../upstream/differential \
-      exec "$compat_work/upgrade/venv/bin/python" "$here/../consumer-protocol/main.py" test_checker test_history_under_faults
+      exec "$compat_work/datahub/venv/bin/python" "$here/../consumer-protocol/main.py" test_checker test_history_under_faults
     ;;
   *) sed -n '2,/^set/s/^# \{0,1\}//p' "${BASH_SOURCE[0]}" >&2; exit 2 ;;
 esac

@@ -6,13 +6,14 @@ source "$here/../../harness/common/python-client.sh"
 work=$compat_work/upgrade
 
 build() {
-  make_venv "$work/venv" "$here"/../../{applications/datahub,upstream/differential}/requirements.txt
+  "$here/../../applications/datahub/run.sh" build
+  mkdir -p "$work"
 }
 
 run() {
   build
   PYTHONPATH=$here/../..:$common:$here/../../applications/datahub:$here/../../upstream/differential PYTHONDONTWRITEBYTECODE=1 \
-    exec "$work/venv/bin/python" "$here/$1" "$work" "${@:2}"
+    exec "$compat_work/datahub/venv/bin/python" "$here/$1" "$work" "${@:2}"
 }
 
 case "${1:-}:$#" in
