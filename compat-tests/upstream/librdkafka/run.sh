@@ -28,7 +28,9 @@ build_library() (
   lock "$work.lock"
   # It brings librdkafka with its tests.
   crate=$(crate_sources rdkafka-sys)
-  if [[ $crate != "$(cat "$work/built" 2>/dev/null)" ]]; then
+  # configure leaves out the features whose headers are missing, so installing one requires a new build.
+  inputs="$crate $(command -v curl-config || true) $(ls -d /usr/include/{openssl,rapidjson,zlib.h,zstd.h} 2>/dev/null || true)"
+  if [[ $inputs != "$(cat "$work/built" 2>/dev/null)" ]]; then
     rm -rf "$work"
     mkdir -p "$work"
     cp -r "$crate/librdkafka" "$work/source"
@@ -36,7 +38,7 @@ build_library() (
     # The tests wait more than they work, and build in a third of the time without optimisation.
     logged ./configure --disable-gssapi --disable-optimization --disable-debug-symbols
     logged make -j2 libs
-    echo "$crate" >"$work/built"
+    echo "$inputs" >"$work/built"
   fi
   [[ -f $work/rdkafka.pc ]] ||
     printf 'Name: rdkafka\nDescription: librdkafka\nVersion: %s\nLibs: -L%s -lrdkafka\n' "${crate##*+}" "$work/source/src" >"$work/rdkafka.pc"

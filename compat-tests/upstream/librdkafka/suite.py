@@ -28,7 +28,7 @@ ALONE = "alone "
 PROTOCOLS = ("classic", "consumer")
 PROTOCOL = os.environ.get("TEST_CONSUMER_GROUP_PROTOCOL", "classic")
 #: The tests end themselves when they are overdue; this is for one that hangs. 0113 takes seven minutes.
-PATIENCE = 900
+PATIENCE = 1800
 #: They ask a server of this version for what it has, and leave out what Kafka 4 has no more.
 VERSION = "4.0.0"
 PASSWORD = "a password"
