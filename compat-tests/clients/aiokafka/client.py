@@ -11,7 +11,7 @@ from aiokafka.coordinator.assignors.roundrobin import RoundRobinPartitionAssigno
 from aiokafka.errors import BrokerResponseError, KafkaError
 
 from group_member import (
-    HEARTBEAT_INTERVAL, POLL, POLL_RECORDS, REBALANCE_TIMEOUT, SESSION_TIMEOUT, Input, Processed, tell,
+    HEARTBEAT_INTERVAL, POLL, POLL_RECORDS, REBALANCE_TIMEOUT, SESSION_TIMEOUT, STATIC_SESSION_TIMEOUT, Input, Processed, tell,
 )
 from pyclient import EVERYTHING, PATIENCE, Read, Refused, check, main, operations_of
 
@@ -121,7 +121,7 @@ async def be_member(bootstrap, topic, name, assignor, instance_id):
         partition_assignment_strategy=[ASSIGNORS[assignor]],
         enable_auto_commit=False,
         auto_offset_reset="earliest",
-        session_timeout_ms=SESSION_TIMEOUT,
+        session_timeout_ms=STATIC_SESSION_TIMEOUT if instance_id else SESSION_TIMEOUT,
         heartbeat_interval_ms=HEARTBEAT_INTERVAL,
         rebalance_timeout_ms=REBALANCE_TIMEOUT,
         max_poll_interval_ms=REBALANCE_TIMEOUT,

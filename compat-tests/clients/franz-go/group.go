@@ -56,7 +56,7 @@ func group(ctx context.Context, told records.Member) error {
 		options = append(options, kgo.ServerSideBalancer())
 	}
 	if m.InstanceID != "" {
-		options = append(options, kgo.InstanceID(m.InstanceID))
+		options = append(options, kgo.InstanceID(m.InstanceID), kgo.SessionTimeout(records.StaticSessionTimeout))
 	}
 	client, err := kgo.NewClient(options...)
 	if err != nil {

@@ -18,6 +18,8 @@ const (
 	RebalanceTimeout  = 15 * time.Second
 	// CommitTimeout bounds one commit where the library lets it be bounded.
 	CommitTimeout = 4 * time.Second
+	// StaticSessionTimeout leaves a static member time to restart on a busy machine.
+	StaticSessionTimeout = 15 * time.Second
 	// PollRecords is how many records may come between two commits.
 	PollRecords = 500
 	// FetchWait is how long a Fetch may wait for records: closing waits for it.

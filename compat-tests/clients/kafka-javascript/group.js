@@ -22,7 +22,7 @@ export async function group(bootstrap, topic, groupId, assignor, instanceId) {
     'auto.offset.reset': 'earliest',
     'enable.auto.commit': false,
     'isolation.level': 'read_uncommitted',
-    'session.timeout.ms': 6_000,
+    'session.timeout.ms': instanceId ? 15_000 : 6_000,
     'heartbeat.interval.ms': 500,
     // The package doubles it.
     'max.poll.interval.ms': 7_500,

@@ -18,7 +18,7 @@ import subprocess
 import tempfile
 from itertools import groupby
 
-from group_member import HEARTBEAT_INTERVAL, REBALANCE_TIMEOUT, SESSION_TIMEOUT, Input, tell
+from group_member import HEARTBEAT_INTERVAL, REBALANCE_TIMEOUT, SESSION_TIMEOUT, STATIC_SESSION_TIMEOUT, Input, tell
 from pyclient import EVERYTHING, PATIENCE, Read, main
 
 CAPABILITIES = {
@@ -104,7 +104,7 @@ def group(bootstrap, topic, name, assignor, instance_id):
         "auto.offset.reset": "earliest",
         "auto.commit.interval.ms": 100,
         "isolation.level": "read_uncommitted",
-        "session.timeout.ms": SESSION_TIMEOUT,
+        "session.timeout.ms": STATIC_SESSION_TIMEOUT if instance_id else SESSION_TIMEOUT,
         "heartbeat.interval.ms": HEARTBEAT_INTERVAL,
         "max.poll.interval.ms": REBALANCE_TIMEOUT,
         # The threads of librdkafka must not write into the middle of a line.

@@ -54,6 +54,9 @@ func group(ctx context.Context, told records.Member) error {
 	config.Consumer.Group.Rebalance.Timeout = records.RebalanceTimeout
 	config.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{strategies[told.Assignor]()}
 	config.Consumer.Group.InstanceId = told.InstanceID
+	if told.InstanceID != "" {
+		config.Consumer.Group.Session.Timeout = records.StaticSessionTimeout
+	}
 
 	admin, err := sarama.NewClusterAdmin([]string{told.Bootstrap}, config)
 	if err != nil {

@@ -3,7 +3,7 @@
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 from group_member import (
-    HEARTBEAT_INTERVAL, POLL, POLL_RECORDS, REBALANCE_TIMEOUT, SESSION_TIMEOUT, Input, Processed, tell,
+    HEARTBEAT_INTERVAL, POLL, POLL_RECORDS, REBALANCE_TIMEOUT, SESSION_TIMEOUT, STATIC_SESSION_TIMEOUT, Input, Processed, tell,
 )
 from pyclient import PATIENCE, Read
 
@@ -118,7 +118,7 @@ def group(bootstrap, topic, name, assignor, instance_id):
         settings["group.remote.assignor"] = assignor
     else:
         settings["partition.assignment.strategy"] = assignor
-        settings["session.timeout.ms"] = SESSION_TIMEOUT
+        settings["session.timeout.ms"] = STATIC_SESSION_TIMEOUT if instance_id else SESSION_TIMEOUT
         settings["heartbeat.interval.ms"] = HEARTBEAT_INTERVAL
     processed = Processed()
     # librdkafka retries a commit after the coordinator moves. A second commit could overtake that retry, which would

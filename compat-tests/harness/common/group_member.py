@@ -8,6 +8,8 @@ import threading
 
 #: Of every member, in ms.
 SESSION_TIMEOUT = 6_000
+#: A static member must restart within its session, which can take several seconds on a busy machine.
+STATIC_SESSION_TIMEOUT = 15_000
 HEARTBEAT_INTERVAL = 500
 REBALANCE_TIMEOUT = 15_000
 #: One poll: how long it waits, in ms, and how many records it takes.

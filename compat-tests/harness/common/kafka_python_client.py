@@ -4,7 +4,7 @@ from kafka import ConsumerRebalanceListener, KafkaConsumer, KafkaProducer, Offse
 from kafka.errors import KafkaError
 
 from group_member import (
-    HEARTBEAT_INTERVAL, POLL_RECORDS, REBALANCE_TIMEOUT, SESSION_TIMEOUT, Input, Processed, tell,
+    HEARTBEAT_INTERVAL, POLL_RECORDS, REBALANCE_TIMEOUT, SESSION_TIMEOUT, STATIC_SESSION_TIMEOUT, Input, Processed, tell,
 )
 from pyclient import PATIENCE, Read
 
@@ -96,7 +96,7 @@ def group(assignors):
             partition_assignment_strategy=[assignors[assignor]],
             enable_auto_commit=False,
             auto_offset_reset="earliest",
-            session_timeout_ms=SESSION_TIMEOUT,
+            session_timeout_ms=STATIC_SESSION_TIMEOUT if instance_id else SESSION_TIMEOUT,
             heartbeat_interval_ms=HEARTBEAT_INTERVAL,
             max_poll_interval_ms=REBALANCE_TIMEOUT,
             **settings,

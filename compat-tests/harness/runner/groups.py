@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 
 from .client import Failed
 from .history import heard
-from .scenario import HEARTBEAT, SESSION_TIMEOUT, Scenario
+from .scenario import Scenario
 
 PARTITIONS = 6
 #: Partitions of each member at the end of a cooperative rebalance, where each has the same number.
@@ -24,6 +24,8 @@ FAULTS = 20
 KNOWN_TO_ALL = 1.2
 #: How often a scenario may try to meet with the state that it is about, before the machine is too slow for it.
 ATTEMPTS = 5
+#: The `session.timeout.ms` of a static member, in seconds.
+STATIC_SESSION_TIMEOUT = 15
 
 
 def run(clients, bootstrap, quick, tally):
@@ -213,19 +215,13 @@ def static(scenario, client):
     faults = []
     # One of the two leads the group.
     for i in range(2):
-        for _ in range(ATTEMPTS):
-            scenario.wait_read_on()
-            in_time, found = restart(scenario, members, i)
-            if in_time:
-                faults += found
-                break
-        else:
-            raise Failed(f"no member had its partitions back within {SESSION_TIMEOUT} s in {ATTEMPTS} attempts")
+        scenario.wait_read_on()
+        faults += restart(scenario, members, i)
     return faults + scenario.finish(*members)
 
 
 def restart(scenario, members, i):
-    """Whether it was back before its session ended, and what was wrong."""
+    """Kills and restarts a static member, and returns the faults."""
     old, other = members[i], members[1 - i]
     had, since = set(scenario.watch.owned[old.name]), len(scenario.watch.events)
     killed = scenario.kill(old)
@@ -233,7 +229,7 @@ def restart(scenario, members, i):
     scenario.wait_owners(*members)
     took = time.monotonic() - killed
     # Were its old membership still there, it would end now.
-    time.sleep(max(0, SESSION_TIMEOUT + 1 - took))
+    time.sleep(max(0, STATIC_SESSION_TIMEOUT + 1 - took))
     scenario.wait_owners(*members)
     faults = []
     if scenario.watch.owned[members[i].name] != had:
@@ -241,5 +237,4 @@ def restart(scenario, members, i):
     everything = set(range(scenario.partitions))
     for event in heard(scenario.watch.events[since:], other.name, everything):
         faults.append(f"{other.name} heard {event.kind} {event.fields}, {took:.1f} s after the other was killed")
-    # Heartbeats are HEARTBEAT apart, so the session may have begun so much before the kill.
-    return took < SESSION_TIMEOUT - HEARTBEAT, faults
+    return faults

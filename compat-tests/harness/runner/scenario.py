@@ -17,9 +17,6 @@ from .watch import PATIENCE, Watch
 
 #: README.md promises 10; on a busy machine the rebalance in which a member ends takes longer.
 CLOSE_SECONDS = 30
-#: Of every member, in seconds: `session.timeout.ms` and `heartbeat.interval.ms` of the verb.
-SESSION_TIMEOUT = 6
-HEARTBEAT = 0.5
 #: Seconds between two looks at what the server says to be committed.
 LOOK = 0.2
 

@@ -36,7 +36,7 @@ pub fn run(bootstrap: &str, topic: &str, group: &str, assignor: &str, instance_i
         .set("heartbeat.interval.ms", "500")
         .set("max.poll.interval.ms", "15000");
     if let Some(instance_id) = instance_id {
-        config.set("group.instance.id", instance_id);
+        config.set("group.instance.id", instance_id).set("session.timeout.ms", "15000");
     }
     let consumer: BaseConsumer<Member> =
         config.create_with_context(Member { topic: topic.to_owned(), ..Member::default() })?;

@@ -72,7 +72,7 @@ public final class GroupMember implements ConsumerRebalanceListener {
             config.put(ConsumerConfig.GROUP_REMOTE_ASSIGNOR_CONFIG, UNIFORM);
         } else {
             config.put(ConsumerConfig.PARTITION_ASSIGNMENT_STRATEGY_CONFIG, List.of(ASSIGNORS.get(args[3])));
-            config.put(ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG, 6_000);
+            config.put(ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG, args.length == 5 ? 15_000 : 6_000);
             config.put(ConsumerConfig.HEARTBEAT_INTERVAL_MS_CONFIG, 500);
         }
         if (args.length == 5) {
