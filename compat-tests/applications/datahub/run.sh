@@ -22,7 +22,7 @@ python() {
 }
 
 case "${1:-}" in
-  # The upgrade and recovery tests share this environment, and send raw requests with the differential tests' client.
+  # The upgrade, queue and consumer protocol tests share this environment, and send raw requests with the differential tests' client.
   build) make_venv "$venv" "$here/requirements.txt" "$here/../../upstream/differential/requirements.txt" ;;
   test) shift; python "$here/suite.py" "$@" ;;
   all | lean | others) "$0" build; python "$here/every_schema.py" "$compat_work/datahub" "$@" ;;
