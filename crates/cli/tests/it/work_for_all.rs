@@ -1,6 +1,6 @@
 //! What one gateway does for all, as the time partitions.
 
-use sqlx::{AssertSqlSafe, PgConnection};
+use sqlx::PgConnection;
 use testkit::{TestDatabase, Wait};
 
 use crate::process::GatewayProcess;
@@ -30,30 +30,25 @@ async fn wait_for_partitions(sql: &mut PgConnection, count: usize) {
     }
 }
 
-async fn drop_farthest(sql: &mut PgConnection) {
-    let farthest = partitions(sql).await.pop().unwrap();
-    sqlx::raw_sql(AssertSqlSafe(format!("DROP TABLE {farthest}"))).execute(sql).await.unwrap();
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn one_gateway_does_it_and_another_takes_over_when_that_was_killed() {
     let _place = crate::AT_WORK.acquire().await;
     let database = TestDatabase::new().await;
     let mut sql = database.connection().await;
-    let all = partitions(&mut sql).await.len();
-    drop_farthest(&mut sql).await;
-    // Only looks at the schema when it starts.
-    let start = |node_id| {
-        let options = ["--no-migrate", "--node-id", node_id];
+    let initial = partitions(&mut sql).await.len();
+    // Each gateway wants ten partitions more than the previous setting, so the count shows whose maintenance has run.
+    // With `--no-migrate`, none are created at startup.
+    let start = |node_id, premake| {
+        let options = ["--no-migrate", "--node-id", node_id, "--time-partition-premake", premake];
         GatewayProcess::start(database.url(), &options)
     };
-    let mut first = start("1");
-    wait_for_partitions(&mut sql, all).await;
+    let mut first = start("1", "14");
+    wait_for_partitions(&mut sql, initial + 10).await;
 
-    drop_farthest(&mut sql).await;
-    let _second = start("2");
+    let _second = start("2", "24");
     wait_for_slots(&mut sql, 2).await;
-    assert_eq!(partitions(&mut sql).await.len(), all - 1, "the second gateway has made it as well");
+    // One more is due if the date changes during the test.
+    assert!(partitions(&mut sql).await.len() <= initial + 11, "the second gateway also creates partitions");
     first.kill();
-    wait_for_partitions(&mut sql, all).await;
+    wait_for_partitions(&mut sql, initial + 20).await;
 }
