@@ -1,5 +1,6 @@
 """Each fixture is intact after the upgrade, and the work that was in progress can continue."""
 
+import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -10,6 +11,7 @@ import stored_members
 import stored_queues
 import stored_schemas
 from deployment import PASSWORD, USER, Deployment, equal, errors, eventually, text
+from every_schema import administer
 from tally import Tally
 from observe import observe
 from harness.gateway import dev_gateway
@@ -24,6 +26,21 @@ QUEUE_RELEASE_TABLES = ("kafka_group_member", "kafka_queue", "kafka_queue_state"
                         "kafka_queue_waiting", "kafka_queue_dead", "kafka_schema", "kafka_schema_version", "kafka_schema_reference",
                         "kafka_schema_setting", "kafka_epoch", "kafka_epoch_start")
 TOPIC_AUTHORIZATION_FAILED = 29
+
+
+def check_reports_on_the_old_schema(new, binary):
+    role = f"writer_{new.name.replace('-', '_')}"
+    administer(new.database_url, "INSERT INTO queue.metadata_queue_kafka_node (node_id, host, port, instance, heartbeat_at) "
+                                 "VALUES (77, 'old', 9092, gen_random_uuid(), 'infinity')")
+    expected = ["running     node 77 at old:9092, version unknown", "missing     migration V032", "note        some checks"]
+    if new.full:
+        administer(new.database_url, f"CREATE ROLE {role}; GRANT USAGE ON SCHEMA queue TO {role}; "
+                                     f"GRANT INSERT ON queue.metadata_queue_kafka_acl TO {role}")
+        expected.append(f"unsafe      role {role} can change credentials or ACLs")
+    done = subprocess.run([binary, "check", "--database-url", new.database_url], capture_output=True, text=True, timeout=300)
+    administer(new.database_url, "DELETE FROM queue.metadata_queue_kafka_node WHERE node_id = 77"
+                                 + (f"; DROP OWNED BY {role}" if new.full else ""))
+    assert done.returncode == 1 and all(f"\n{line}" in done.stdout for line in expected), done.stdout + done.stderr
 
 
 def migration_keeps_rows(new, binary):
@@ -135,6 +152,7 @@ def upgrade(tally, new, binary, serving_binary, work):
     expected = fixture.restore(new.name, new.database_url)
     if new.has_queues:
         stored_epochs.hide_restore(new)
+    run(check_reports_on_the_old_schema, binary)
     run(migration_keeps_rows, binary)
     # Before the comparison, so that it also covers the first round of retention.
     new.command(serving_binary, "maintain")

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt};
 
-use store::{AccessLevel, ReplicaState, ReplicaStatus, SchemaStatus, Store, StoreError};
+use store::{AccessLevel, CredentialAccess, ReplicaState, ReplicaStatus, SchemaStatus, Store, StoreError};
 
 use super::declared_topics;
 use crate::config::{DeclaredTopic, ServerConfig};
@@ -94,14 +94,23 @@ pub async fn check_setup(store: &Store, server: &ServerConfig) -> Result<SetupRe
         let remedy = drift.repair.as_ref().map_or("", |_| "; run pgqueue-gateway migrate");
         label.of(format_args!("{}{remedy}", drift.description))
     }));
-    if status.missing.is_empty() && is_intact {
-        findings.extend(check_privileges(store, server).await?);
-    }
+    let access = store.schema.credential_access().await;
+    let access = if status.missing.is_empty() && is_intact {
+        findings.extend(check_grants(store, server).await?);
+        access?
+    } else {
+        let skipped = "some checks of objects and privileges need a migrated and intact schema and were skipped; \
+                       run check again after fixing the other items";
+        findings.push(Label::Note.of(skipped));
+        // The other findings name the cause of a failure.
+        access.unwrap_or_default()
+    };
+    findings.extend(access.iter().map(of_credential_access));
     let is_usable = findings.iter().all(|finding| finding.label > Label::Unsafe);
     Ok(SetupReport { server_version: status.server_version, findings, is_usable })
 }
 
-async fn check_privileges(store: &Store, server: &ServerConfig) -> Result<Vec<Finding>, StoreError> {
+async fn check_grants(store: &Store, server: &ServerConfig) -> Result<Vec<Finding>, StoreError> {
     let mut findings = Vec::new();
     let grants = store.schema.missing_grants().await?;
     // A role that cannot register a gateway may be a monitoring role.
@@ -112,15 +121,16 @@ async fn check_privileges(store: &Store, server: &ServerConfig) -> Result<Vec<Fi
         let label = if is_required { Label::Missing } else { Label::Warning };
         findings.push(label.of(format_args!("this role lacks a privilege for serving: {grant}")));
     }
-    for access in store.schema.credential_access().await? {
-        let label = match access.level {
-            AccessLevel::Write => Label::Unsafe,
-            AccessLevel::Read => Label::Warning,
-            AccessLevel::Deliberate => Label::Note,
-        };
-        findings.push(label.of(access.description));
-    }
     Ok(findings)
+}
+
+fn of_credential_access(access: &CredentialAccess) -> Finding {
+    let label = match access.level {
+        AccessLevel::Write => Label::Unsafe,
+        AccessLevel::Read => Label::Warning,
+        AccessLevel::Deliberate => Label::Note,
+    };
+    label.of(&access.description)
 }
 
 /// Checks the topics, groups and read replicas of a usable database.

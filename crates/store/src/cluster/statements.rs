@@ -50,8 +50,11 @@ statements! {
     /// ($1 lease) → the same.
     nodes: "WITH nodes AS ({live_or_leading}) {cluster_and_nodes}";
 
-    /// ($1 lease) → the live nodes, by node ID.
-    running_nodes: "SELECT {node_columns} FROM {kafka_node} WHERE {is_live} ORDER BY node_id";
+    /// ($1 lease) → the live nodes, by node ID. Also runs before a migration, so the later columns are read as JSON.
+    running_nodes: "SELECT {node_columns} FROM (SELECT node_id, host, port, rack, instance, \
+            coalesce(stored->'listeners', jsonb_build_object()) AS listeners, stored->>'gateway_version' AS gateway_version, \
+            (stored->>'version_instance')::uuid AS version_instance \
+          FROM {kafka_node} n, to_jsonb(n) stored WHERE {is_live}) nodes ORDER BY node_id";
 
     /// ($1 lease). Gateways run this concurrently, so it locks the rows in a fixed order.
     extend_leaders: "UPDATE {kafka_node} SET heartbeat_at = now() - $1 / 2 * interval '1 second' \
