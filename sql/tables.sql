@@ -536,6 +536,7 @@ CREATE TABLE queue.metadata_queue_message (
     CHECK (payload_compression >= 0),
     CHECK (priority >= '-1'::integer AND priority <= 9)
 ) PARTITION BY RANGE (enqueued_at);
+ALTER TABLE queue.metadata_queue_message ALTER payload SET STORAGE EXTERNAL;
 CREATE INDEX idx_metadata_queue_message_dequeue ON queue.metadata_queue_message (topic_id, partition_id, priority, enqueue_seq) WHERE priority <> 5;
 CREATE INDEX idx_metadata_queue_message_enqueued_brin ON queue.metadata_queue_message USING brin (enqueued_at);
 CREATE INDEX idx_metadata_queue_message_id ON queue.metadata_queue_message (id);

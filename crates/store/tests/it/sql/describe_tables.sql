@@ -19,10 +19,14 @@ WITH relations AS (
       FROM pg_constraint k WHERE k.contype IN ('p', 'u', 'f', 'c') AND k.conparentid = 0 AND k.conrelid IN (SELECT oid FROM relations)
 )
 SELECT r.relname::text COLLATE "C",
-       format(E'CREATE %sTABLE %s (\n    %s\n)%s%s;\n%s', CASE r.relpersistence WHEN 'u' THEN 'UNLOGGED ' END, r.oid::regclass,
+       format(E'CREATE %sTABLE %s (\n    %s\n)%s%s;\n%s%s', CASE r.relpersistence WHEN 'u' THEN 'UNLOGGED ' END, r.oid::regclass,
            (SELECT string_agg(e.definition, E',\n    ' ORDER BY e.number, e.definition COLLATE "C") FROM elements e WHERE e.relation = r.oid),
            ' PARTITION BY ' || pg_get_partkeydef(r.oid),
            ' WITH (' || array_to_string(r.reloptions, ', ') || ')',
+           (SELECT string_agg(format(E'ALTER TABLE %s ALTER %I SET STORAGE %s;\n', r.oid::regclass, a.attname,
+                       CASE a.attstorage WHEN 'e' THEN 'EXTERNAL' WHEN 'x' THEN 'EXTENDED' WHEN 'm' THEN 'MAIN' ELSE 'PLAIN' END),
+                   '' ORDER BY a.attnum)
+              FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid WHERE a.attrelid = r.oid AND a.attstorage <> t.typstorage),
            (SELECT string_agg(d.definition || E';\n', '' ORDER BY d.definition COLLATE "C")
               FROM pg_index i, replace(replace(pg_get_indexdef(i.indexrelid, 0, true), ' USING btree', ''), ' ON ONLY ', ' ON ') d(definition)
              WHERE i.indrelid = r.oid
