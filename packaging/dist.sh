@@ -35,6 +35,7 @@ fill_prefix() {
     "$binary" completions zsh | add "share/zsh/site-functions/_$name"
     "$binary" completions fish | add "share/fish/vendor_completions.d/$name.fish"
     "$here/notices.py" "$prefix/share/doc/$name" "$name"
+    add "share/doc/$name/CHANGELOG.md" <"$here/../CHANGELOG.md"
     if [[ $(uname -s) == Linux ]]; then
         add "lib/systemd/system/$name.service" <"$here/../docker/$name.service"
         add "share/doc/$name/$name.env" <"$here/$name.env"

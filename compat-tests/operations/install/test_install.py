@@ -143,7 +143,8 @@ class Tarball(Installation):
 
     def test_contents(self) -> None:
         self.assert_complete(self.prefix, "site-functions")
-        self.assertEqual({path.name for path in (self.prefix / "share/doc" / NAME).iterdir()}, {"LICENSE", NOTICES, f"{NAME}.env"})
+        documents = {path.name for path in (self.prefix / "share/doc" / NAME).iterdir()}
+        self.assertEqual(documents, {"CHANGELOG.md", "LICENSE", NOTICES, f"{NAME}.env"})
         self.assertIn(f"-{VERSION}-", package("*.tar.gz").name)
         # Root extracts the archive over /usr/local, which applies these owners and modes.
         with tarfile.open(package("*.tar.gz")) as archive:
