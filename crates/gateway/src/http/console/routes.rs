@@ -14,9 +14,13 @@ use std::sync::Arc;
 
 use axum::{
     Router,
+    extract::Request,
+    handler::Handler,
     middleware::from_fn_with_state,
-    routing::{delete, get, patch, post, put},
+    response::Response,
+    routing::{MethodFilter as Method, MethodRouter},
 };
+use futures::future::BoxFuture;
 
 use super::{
     access::{self, RouteClass},
@@ -26,45 +30,66 @@ use super::{
 
 pub(super) fn router(console: &Arc<Console>) -> Router<Arc<Console>> {
     let reads = Router::new()
-        .route("/findings", get(overview::findings))
-        .route("/topics", get(topics::list))
-        .route("/topic", get(topics::describe))
-        .route("/topic/configs", get(topics::configs))
-        .route("/groups", get(groups::list))
-        .route("/group", get(groups::describe))
-        .route("/group/offsets/preview", post(groups::preview_reset))
-        .route("/queues", get(queues::list))
-        .route("/queue", get(queues::describe))
-        .route("/queue/dead-records", get(queues::dead_records))
-        .route("/subjects", get(schemas::list))
-        .route("/subject", get(schemas::describe))
-        .route("/subject/version", get(schemas::version))
-        .route("/transactions", get(transactions::list))
-        .route("/users", get(security::users))
-        .route("/acls", get(security::acls));
+        .route("/findings", on(Method::GET, overview::findings))
+        .route("/topics", on(Method::GET, topics::list))
+        .route("/topic", on(Method::GET, topics::describe))
+        .route("/topic/configs", on(Method::GET, topics::configs))
+        .route("/groups", on(Method::GET, groups::list))
+        .route("/group", on(Method::GET, groups::describe))
+        .route("/group/offsets/preview", on(Method::POST, groups::preview_reset))
+        .route("/queues", on(Method::GET, queues::list))
+        .route("/queue", on(Method::GET, queues::describe))
+        .route("/queue/dead-records", on(Method::GET, queues::dead_records))
+        .route("/subjects", on(Method::GET, schemas::list))
+        .route("/subject", on(Method::GET, schemas::describe))
+        .route("/subject/version", on(Method::GET, schemas::version))
+        .route("/transactions", on(Method::GET, transactions::list))
+        .route("/users", on(Method::GET, security::users))
+        .route("/acls", on(Method::GET, security::acls));
     let limited_reads = Router::new()
-        .route("/overview", get(overview::overview))
-        .route("/records/query", post(records::query))
-        .route("/records/sql", post(records::as_sql));
+        .route("/overview", on(Method::GET, overview::overview))
+        .route("/records/query", on(Method::POST, records::query))
+        .route("/records/sql", on(Method::POST, records::as_sql));
     let changes = Router::new()
-        .route("/topics", post(topics::create))
-        .route("/topic", delete(topics::delete))
-        .route("/topic/partitions", put(topics::add_partitions))
-        .route("/topic/configs", patch(topics::alter_configs))
-        .route("/records", post(records::produce))
-        .route("/records/resend", post(records::resend))
-        .route("/group", delete(groups::delete))
-        .route("/group/offsets", put(groups::reset))
-        .route("/queue/redrive", post(queues::redrive))
-        .route("/transactions/abort", post(transactions::abort))
-        .route("/user", put(security::set_user).delete(security::delete_user))
-        .route("/acls", post(security::create_acl))
-        .route("/acls/delete", post(security::delete_acl));
+        .route("/topics", on(Method::POST, topics::create))
+        .route("/topic", on(Method::DELETE, topics::delete))
+        .route("/topic/partitions", on(Method::PUT, topics::add_partitions))
+        .route("/topic/configs", on(Method::PATCH, topics::alter_configs))
+        .route("/records", on(Method::POST, records::produce))
+        .route("/records/resend", on(Method::POST, records::resend))
+        .route("/group", on(Method::DELETE, groups::delete))
+        .route("/group/offsets", on(Method::PUT, groups::reset))
+        .route("/queue/redrive", on(Method::POST, queues::redrive))
+        .route("/transactions/abort", on(Method::POST, transactions::abort))
+        .route("/user", on(Method::PUT, security::set_user))
+        .route("/user", on(Method::DELETE, security::delete_user))
+        .route("/acls", on(Method::POST, security::create_acl))
+        .route("/acls/delete", on(Method::POST, security::delete_acl));
     let guard = |class| from_fn_with_state((console.clone(), class), access::check);
     Router::new()
-        .route("/session", get(session::describe).post(session::log_in).delete(session::log_out))
+        .route("/session", on(Method::GET, session::describe))
+        .route("/session", on(Method::POST, session::log_in))
+        .route("/session", on(Method::DELETE, session::log_out))
         .merge(reads.route_layer(guard(RouteClass::Read)))
         .merge(limited_reads.route_layer(guard(RouteClass::LimitedRead)))
         .merge(changes.route_layer(guard(RouteClass::Change)))
         .method_not_allowed_fallback(async || ConsoleError::wrong_method())
+}
+
+/// Compiling axum's layers separately for each handler's type would take about a fifth of this crate's build time.
+#[derive(Clone)]
+struct BoxedHandler(Arc<dyn Fn(Request, Arc<Console>) -> BoxFuture<'static, Response> + Send + Sync>);
+
+impl Handler<(), Arc<Console>> for BoxedHandler {
+    type Future = BoxFuture<'static, Response>;
+
+    fn call(self, request: Request, console: Arc<Console>) -> Self::Future {
+        self.0(request, console)
+    }
+}
+
+fn on<T: 'static>(method: Method, handler: impl Handler<T, Arc<Console>>) -> MethodRouter<Arc<Console>> {
+    let call =
+        move |request, console| -> BoxFuture<'static, Response> { Box::pin(handler.clone().call(request, console)) };
+    axum::routing::on(method, BoxedHandler(Arc::new(call)))
 }
