@@ -189,10 +189,12 @@ impl Arriving {
 
     /// Waits until `more` bytes are free, or for the one place that needs none.
     pub(crate) async fn grow(&mut self, more: usize) -> Result<(), Evicted> {
-        let mut fits = true;
+        let (mut fits, mut may_exceed) = (true, true);
         if let Some(partial) = &self.partial {
             partial.ticket.grow(more).await?;
             fits = partial.held + more <= Intake::max_held(self.budget.total);
+            // Holding that place while waiting for a lane would deadlock with a request in the lane that needs the place.
+            may_exceed = partial.ticket.has_lane() || partial.held + more >= partial.size;
         }
         if self.beyond.is_some() {
             return Ok(());
@@ -209,7 +211,7 @@ impl Arriving {
                     partial.held_by_all.fetch_add(more, Ordering::Relaxed);
                 }
             }
-            beyond = self.budget.beyond.clone().acquire_owned() => self.beyond = beyond.ok(),
+            beyond = self.budget.beyond.clone().acquire_owned(), if may_exceed || !fits => self.beyond = beyond.ok(),
         }
         Ok(())
     }
@@ -277,6 +279,29 @@ mod tests {
         timeout(SOON, waiting.grow(950)).await.expect("given back").unwrap();
         drop(beyond);
         timeout(SOON, waiting.grow(1)).await.expect("the place is free again").unwrap();
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_request_that_still_needs_a_lane_does_not_block_the_request_in_that_lane() {
+        let budgets = budgets(|config| config.produce_memory_bytes = 1_000);
+        let [mut in_lane, mut complete, mut without_lane] = [(); 3].map(|()| budgets.produce());
+        in_lane.expect(700);
+        in_lane.grow(400).await.unwrap();
+        complete.grow(600).await.unwrap();
+        without_lane.expect(700);
+        let second = tokio::spawn(async move {
+            without_lane.grow(100).await.unwrap();
+            without_lane.grow(600).await.unwrap();
+        });
+        tokio::task::yield_now().await;
+
+        let mut short = budgets.produce();
+        short.expect(25);
+        timeout(SOON, short.grow(25)).await.expect("a last part may exceed the budget").unwrap();
+        drop((short, complete));
+        timeout(SOON, in_lane.grow(300)).await.expect("the request in the lane completes").unwrap();
+        drop(in_lane);
+        timeout(SOON, second).await.expect("the other request follows").unwrap();
     }
 
     #[tokio::test]

@@ -134,6 +134,10 @@ impl Ticket {
         Ok(())
     }
 
+    pub(super) fn has_lane(&self) -> bool {
+        lock(&self.state).requests.get(&self.id).is_some_and(|request| request.lane.is_some())
+    }
+
     /// Awaits bytes from the client. `length` returns their number.
     pub(super) async fn receive<T>(
         &self,
