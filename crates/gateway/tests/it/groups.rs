@@ -234,13 +234,19 @@ async fn while_another_process_has_the_slots_nobody_hears_no_offset() {
         if code == 0 {
             break;
         }
+        if members_stayed {
+            // The old process's registration and its slots do not expire together. In between, no coordinator is known.
+            assert!([14, 16].contains(&code), "{code}");
+            wait.pause("the slots").await;
+            continue;
+        }
         assert_eq!(code, 14);
         // Unknown as soon as the group is loaded, and only then.
         let beat = client.call(4, heartbeat("g", 1, "member")).await;
         assert!([0, 25].contains(&beat.error_code), "{beat:?}");
         let synced = client.call(5, sync(5, "g", &JoinGroupResponse::default())).await;
         assert!([27, 25].contains(&synced.error_code), "{synced:?}");
-        members_stayed |= beat.error_code == 0 && synced.error_code == 27;
+        members_stayed = beat.error_code == 0 && synced.error_code == 27;
         if members_stayed {
             renewals.abort();
         }
