@@ -72,9 +72,10 @@ class Deployment(Context):
         self.has_queues = release not in EARLY_RELEASES
         self.formats = ("rows", "batches") if self.full else ("rows",)
 
-    def command(self, binary, *arguments):
+    def command(self, binary, *arguments, status=0):
         done = subprocess.run([binary, *arguments, "--database-url", self.database_url], capture_output=True, text=True, timeout=300)
-        assert done.returncode == 0, done.stdout + done.stderr
+        assert done.returncode == status, done.stdout + done.stderr
+        return done.stdout
 
     @contextlib.contextmanager
     def serve(self, binary, work):

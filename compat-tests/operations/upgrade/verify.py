@@ -1,6 +1,5 @@
 """Each fixture is intact after the upgrade, and the work that was in progress can continue."""
 
-import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -37,10 +36,10 @@ def check_reports_on_the_old_schema(new, binary):
         administer(new.database_url, f"CREATE ROLE {role}; GRANT USAGE ON SCHEMA queue TO {role}; "
                                      f"GRANT INSERT ON queue.metadata_queue_kafka_acl TO {role}")
         expected.append(f"unsafe      role {role} can change credentials or ACLs")
-    done = subprocess.run([binary, "check", "--database-url", new.database_url], capture_output=True, text=True, timeout=300)
+    report = new.command(binary, "check", status=1)
     administer(new.database_url, "DELETE FROM queue.metadata_queue_kafka_node WHERE node_id = 77"
                                  + (f"; DROP OWNED BY {role}" if new.full else ""))
-    assert done.returncode == 1 and all(f"\n{line}" in done.stdout for line in expected), done.stdout + done.stderr
+    assert all(f"\n{line}" in report for line in expected), report
 
 
 def migration_keeps_rows(new, binary):
