@@ -61,6 +61,7 @@ pub(crate) async fn serve(
     let (stop, activity, mute) = (CancellationToken::new(), Activity::new(), Mute::default());
     let connection =
         Connection { session, stop, activity, mute, role: ConnectionRole::default(), shared: shared.clone(), sessions };
+    // Requests are boxed because the channel allocates 32 slots at once, also for an idle connection.
     let (queue, pending) = mpsc::channel(shared.config.limits.max_pipelined_requests as usize);
     let halves = async {
         tokio::join!(
@@ -89,7 +90,7 @@ fn close_share_sessions(Connection { session, shared, sessions, .. }: &Connectio
     }
 }
 
-async fn read(connection: &Connection, input: impl AsyncRead + Unpin, queue: mpsc::Sender<Pending>) {
+async fn read(connection: &Connection, input: impl AsyncRead + Unpin, queue: mpsc::Sender<Box<Pending>>) {
     let shared = &connection.shared;
     let idle = Duration::from_millis(shared.config.limits.connection_idle_ms);
     let end = tokio::select! {

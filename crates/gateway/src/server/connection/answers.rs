@@ -23,7 +23,7 @@ const WRITE_STALL: Duration = Duration::from_secs(60);
 pub(super) struct Answers<'c, W> {
     connection: &'c Connection,
     output: W,
-    queue: mpsc::Receiver<Pending>,
+    queue: mpsc::Receiver<Box<Pending>>,
 }
 
 /// Why no further answer is written.
@@ -40,7 +40,7 @@ impl From<&'static str> for Ended {
 }
 
 impl<'c, W: AsyncWrite + Unpin> Answers<'c, W> {
-    pub(super) fn new(connection: &'c Connection, output: W, queue: mpsc::Receiver<Pending>) -> Self {
+    pub(super) fn new(connection: &'c Connection, output: W, queue: mpsc::Receiver<Box<Pending>>) -> Self {
         Self { connection, output, queue }
     }
 
@@ -71,7 +71,7 @@ impl<'c, W: AsyncWrite + Unpin> Answers<'c, W> {
         let counts = &self.connection.shared.metrics.requests;
         while let Some(pending) = next(&mut self.queue).await {
             let Pending { api, version, correlation_id, arrived, mut reply, mut usage, memory, span, answered } =
-                pending;
+                *pending;
             let mut reply = tokio::select! {
                 biased;
                 reply = Usage::of(&mut usage, &mut reply) => reply,
@@ -143,7 +143,7 @@ fn length_and(token: &Bytes) -> Bytes {
 /// The next of the queue, without asking to be woken for it: whatever the read half puts there, it
 /// does just before this is polled. To wake a task that is running costs it a second turn, and
 /// another thread is woken to look for work.
-fn next(queue: &mut mpsc::Receiver<Pending>) -> impl Future<Output = Option<Pending>> {
+fn next(queue: &mut mpsc::Receiver<Box<Pending>>) -> impl Future<Output = Option<Box<Pending>>> {
     poll_fn(|_| match queue.try_recv() {
         Ok(pending) => Poll::Ready(Some(pending)),
         Err(TryRecvError::Empty) => Poll::Pending,

@@ -65,11 +65,11 @@ impl<'c, R: AsyncRead + Unpin> Requests<'c, R> {
     }
 
     /// Reads until there is nothing more to read, or to be read.
-    pub(super) async fn read(mut self, queue: mpsc::Sender<Pending>) -> End {
+    pub(super) async fn read(mut self, queue: mpsc::Sender<Box<Pending>>) -> End {
         loop {
             let Ok(slot) = queue.reserve().await else { return End::Gone };
             let mut request = match self.next().await {
-                Ok(request) => request,
+                Ok(request) => Box::new(request),
                 Err(end) => return end,
             };
             if request.api.kind != Kind::Session {
