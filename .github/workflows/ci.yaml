@@ -23,6 +23,13 @@ jobs:
     if: github.event_name != 'schedule'
     runs-on: ubuntu-24.04
     timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        command:
+          - .ci/run
+          # These targets would lengthen .ci/run, so they run in a parallel job.
+          - make --keep-going compat-console compat-standalone-image compat-consumer-protocol compat-queues compat-schema-registry
     # scripts/setup.sh installs Debian packages. The tests leave killed processes to be reaped, and run many PostgreSQL servers.
     container:
       image: rust:1.95-bookworm
@@ -44,16 +51,16 @@ jobs:
           path: |
             /var/cache/pgqueue-gateway
             /usr/local/cargo/registry
-          key: ci-${{ hashFiles('Cargo.lock', 'Cargo.toml') }}
+          key: ci-${{ strategy.job-index }}-${{ hashFiles('Cargo.lock', 'Cargo.toml') }}
       - name: Prepare the container
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           rustup component add clippy rustfmt
-      - run: .ci/run
+      - run: ${{ matrix.command }}
       - if: failure()
         uses: actions/upload-artifact@v6
         with:
-          name: logs
+          name: logs-${{ strategy.job-index }}
           path: |
             .dev/ci
             .dev/results

@@ -15,11 +15,8 @@ class Target(NamedTuple):
     in_ci: str = ""
 
 
-def script(name: str, description: str, folder: str, verb: str = "test", resource: str = "", in_ci: str = "",
-           ci_tests: str = "") -> Target:
-    """`ci_tests` are the script's arguments that select the tests for CI."""
-    selection = f" ${{CI:+{ci_tests}}}" if ci_tests else ""
-    return Target(name, description, f'{folder}/run.sh {verb} "$GATEWAY"{selection}', (folder,), resource, in_ci)
+def script(name: str, description: str, folder: str, verb: str = "test", resource: str = "", in_ci: str = "") -> Target:
+    return Target(name, description, f'{folder}/run.sh {verb} "$GATEWAY"', (folder,), resource, in_ci)
 
 
 def on_default_gateway(group: str, name: str, description: str, in_ci: str = "") -> Target:
@@ -45,8 +42,7 @@ TARGETS = (
            "fewer random sequences"),
     script("datahub", "DataHub's pgQueue client on DataHub's schema, and with a large file", "applications/datahub", "others",
            in_ci="tables that DataHub created"),
-    Target("console", "The console in headless Chromium",
-           '../console/run.sh test "$GATEWAY" ${CI:+browse.spec produce.spec security.spec}', in_ci="records and security"),
+    Target("console", "The console in headless Chromium", '../console/run.sh test "$GATEWAY"'),
     script("docs", "The commands and client examples in the README and the manual", "operations/docs", in_ci="all"),
     script("recovery", "Restores, failovers and a seeded history of operator actions", "operations/recovery", in_ci="all"),
     postgres(18, in_ci="core modules"),
@@ -62,9 +58,7 @@ TARGETS = (
     suite("rdkafka", "The rdkafka crate's tests", in_ci="short tests"),
     script("containers", "Every command in `docker` and `examples`", "operations/containers", resource="port-9092"),
     script("standalone-image", "Broker blocks, Testcontainers start scripts and restarts of the standalone image",
-           "operations/standalone-image", resource="port-9092", in_ci="one case per image family",
-           ci_tests="blocks/apache-two-listeners blocks/confluent-authorizer blocks/bitnami-tls blocks/wurstmeister-topics "
-                    "testcontainers/java-kafka lifecycle/sig scripts/tool-paths"),
+           "operations/standalone-image", resource="port-9092"),
     Target("clients", "Records, transactions, groups and admin APIs of every client", './run.py --gateway "$GATEWAY" --quick',
            ("operations/logins",), "clients"),
     script("logins", "SASL and TLS authentication of the clients", "operations/logins", resource="clients"),
@@ -91,16 +85,16 @@ TARGETS = (
     on_default_gateway("apps", "faust-streaming", "Faust"),
     script("debezium", "Debezium on the gateway's own database", "applications/debezium"),
     script("consumer-protocol", "Consumer protocol groups of four clients under `kill -9`, failover and migration",
-           "operations/consumer-protocol", in_ci="`kill -9`", ci_tests="test_chaos"),
+           "operations/consumer-protocol"),
     script("share-consumers", "Java, confluent-kafka and console share consumers, with SQL workers, priorities and dead letters",
            "applications/share-consumers", in_ci="all"),
     script("consumer-protocol-upgrade", "Consumer protocol groups on a gateway that predates them",
            "operations/consumer-protocol", "upgrade"),
-    script("queues", "Share consumers and SQL workers in one group under `kill -9`", "operations/queues", in_ci="fewer faults"),
+    script("queues", "Share consumers and SQL workers in one group under `kill -9`", "operations/queues"),
     script("patroni", "Three gateways on a Patroni cluster under switchover, `kill -9`, network partitions and freezes",
            "operations/patroni"),
     script("schema-registry", "The schema registry with Python, Node.js and Go serializers, and with DataHub Actions",
-           "applications/schema-registry", in_ci="all"),
+           "applications/schema-registry"),
     script("copied", "Kafka's transactional copier under `kill -9`", "applications/kafka-tools", "copied"),
     script("install", "Installing from the package, the tarball and a Git URL", "operations/install"),
     Target("pgbouncer", "Pooler tests on a PgBouncer that tracks prepared statements", "operations/postgres/pgbouncer.sh"),
