@@ -69,6 +69,8 @@ impl GatewayProcess {
 
     /// SIGTERM; returns when the process has ended.
     pub fn terminate(&mut self) -> ExitStatus {
+        // A process that was just restarted has no signal handler yet.
+        self.wait_until_it_listens();
         let terminated = Command::new("kill").args(["-TERM", &self.child.id().to_string()]).status();
         assert!(terminated.expect("kill").success());
         self.child.wait().expect("the process is reaped")
