@@ -26,7 +26,7 @@ use rdkafka::{
     producer::{BaseRecord, DefaultProducerContext, Producer, ThreadedProducer},
     util::Timeout,
 };
-use testkit::{Client, PATIENCE, TestDatabase, wait_until};
+use testkit::{Client, PATIENCE, TestDatabase, wait_for_sql, wait_until};
 use tokio::{task::block_in_place, time::sleep};
 
 use crate::{cut_off::coordinators, load::rounds, process::GatewayProcess, supervised::health};
@@ -150,9 +150,11 @@ async fn only_a_librdkafka_producer_with_missing_offsets_is_disconnected_until_i
     let mut others = vec![connect(&gateway, "librdkafka").await];
     others[0].call(2, FindCoordinatorRequest::default().with_key("group".into())).await;
     others.push(add_offsets(&gateway, "apache-kafka-java", "java").await.0);
+    let started = std::time::Instant::now();
     let (slow_to_commit, offsets) = add_offsets(&gateway, "librdkafka", "slow").await;
     commit_offsets(&mut others[0], offsets).await;
     others.push(slow_to_commit);
+    delay_offset_check(&database, started.elapsed()).await;
 
     let (mut stalled, offsets) = add_offsets(&gateway, "librdkafka", "stalled").await;
     stalled.wait_closed().await;
@@ -168,6 +170,17 @@ async fn only_a_librdkafka_producer_with_missing_offsets_is_disconnected_until_i
     for client in &mut others {
         client.call(0, ApiVersionsRequest::default()).await;
     }
+}
+
+/// Makes the gateway's next check for missing offsets take longer than `delay`.
+async fn delay_offset_check(database: &TestDatabase, delay: Duration) {
+    let (mut locker, mut observer) = (database.connection().await, database.connection().await);
+    sqlx::raw_sql("BEGIN; LOCK queue.metadata_queue_kafka_transaction_offset").execute(&mut locker).await.unwrap();
+    let is_blocked = "count(*) > 0 FROM pg_stat_activity \
+        WHERE datname = current_database() AND wait_event_type = 'Lock' AND query LIKE '%begun_us%'";
+    wait_for_sql(&mut observer, is_blocked).await;
+    sleep(delay).await;
+    sqlx::raw_sql("ROLLBACK").execute(&mut locker).await.unwrap();
 }
 
 /// Begins a transaction with AddOffsetsToTxn. Returns the connection and the request that would follow.

@@ -98,11 +98,16 @@ impl Transactions {
         let mut connection = self.db.acquire_for_coordination().await?;
         let ids = self.db.encoding(&mut connection).await?.all_stored(waits.iter().map(|wait| wait.transactional_id));
         let age = |at: Instant| at.elapsed().as_micros() as i64;
-        let ages = waits.iter().map(|wait| (age(wait.begun_by), age(wait.expected_since)));
-        let (begun, expected): (Vec<i64>, Vec<i64>) = ages.unzip();
-        let statement = self.statements.lacking_offsets().bind(ids).bind(begun).bind(expected);
-        let rows = statement.fetch_all(&mut *connection).await?;
-        rows.iter().map(|row| Ok(original(row.try_get("transactional_id")?))).collect()
+        let begun: Vec<i64> = waits.iter().map(|wait| age(wait.begun_by)).collect();
+        let mut lacking = HashSet::new();
+        for row in self.statements.offset_ages().bind(ids).bind(begun).fetch_all(&mut *connection).await? {
+            let wait = &waits[row.try_get::<i64, _>("position")? as usize - 1];
+            // The wait's age is read after the offset's, so a slow query cannot make a new offset look older than the wait.
+            if row.try_get::<Option<i64>, _>("offset_age_us")?.is_none_or(|offset| offset > age(wait.expected_since)) {
+                lacking.insert(wait.transactional_id.to_owned());
+            }
+        }
+        Ok(lacking)
     }
 
     /// Queues the statements that remove a transaction's pending offsets, which are the rows of `kept_offsets`. If it

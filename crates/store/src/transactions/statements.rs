@@ -129,14 +129,13 @@ statements! {
             leader_epoch = excluded.leader_epoch, metadata = excluded.metadata, kept_at = now() RETURNING 1) \
         SELECT shared.*, fence.has_slot, EXISTS (SELECT FROM kept) AS is_kept FROM shared, fence";
 
-    /// ($1 transactional ids, $2 and $3 ages in microseconds) → transactional_id of the ongoing transactions that are at least
-    /// as old as $2 and have no offset younger than $3.
-    lacking_offsets: "SELECT k.transactional_id \
-        FROM unnest($1::text[], $2::bigint[], $3::bigint[]) AS k(transactional_id, begun_us, expected_us) \
-        WHERE EXISTS (SELECT FROM {kafka_transaction} t WHERE t.transactional_id = k.transactional_id \
-          AND t.state = 'Ongoing' AND t.started_at <= clock_timestamp() - k.begun_us * interval '1 microsecond' \
-          AND NOT EXISTS (SELECT FROM {kafka_transaction_offset} o WHERE o.producer_id = t.producer_id \
-            AND o.kept_at >= now() - k.expected_us * interval '1 microsecond' OFFSET 0) OFFSET 0)";
+    /// ($1 transactional ids, $2 ages in microseconds) → position in $1 of each ongoing transaction that is at least as old as
+    /// $2, and offset_age_us: the age of its newest offset, if it has one.
+    offset_ages: "SELECT k.position, (SELECT (extract(epoch FROM clock_timestamp() - max(o.kept_at)) * 1e6)::bigint \
+            FROM {kafka_transaction_offset} o WHERE o.producer_id = t.producer_id) AS offset_age_us \
+        FROM unnest($1::text[], $2::bigint[]) WITH ORDINALITY AS k(transactional_id, begun_us, position), \
+          LATERAL (SELECT t.producer_id FROM {kafka_transaction} t WHERE t.transactional_id = k.transactional_id \
+            AND t.state = 'Ongoing' AND t.started_at <= clock_timestamp() - k.begun_us * interval '1 microsecond' OFFSET 0) t";
 
     /// ($1 producer id) → consumer_group, topic_id, partition_id, kafka_offset, leader_epoch, metadata, is_old: the group has
     /// committed there since, and has_acked: pgQueue workers of the group have acknowledged leases.
