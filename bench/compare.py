@@ -100,7 +100,8 @@ def main() -> int:
             bench.gateway = binary
             gateways.append(stack.enter_context(gateway_on_new_database(bench, name)))
         rates = {workload.name: measure(bench, gateways, workload, options.rounds, options.scale) for workload in WORKLOADS}
-    print("\n| Storage, load | Baseline records/s | Candidate records/s | Median ratio | 95 % interval | Verdict |\n|---|--:|--:|--:|--:|---|")
+    print("\n| Storage, load | Baseline records/s | Candidate records/s | Median ratio | 95 % interval | Verdict |")
+    print("|---|--:|--:|--:|--:|---|")
     verdicts = []
     for name, pairs in rates.items():
         ratios = [after / before for before, after in pairs]
