@@ -40,7 +40,7 @@ async fn huge_claims_in_every_api() {
         }
     }
     steady.call(0, ApiVersionsRequest::default()).await;
-    let grown = (gateway.peak_memory() - before) / MIB;
+    let grown = gateway.peak_growth(before) / MIB;
     assert!(grown < 64, "memory grew by {grown} MiB");
 }
 
@@ -57,7 +57,7 @@ async fn many_small_elements() {
     let mut client = Client::connect(gateway.address()).await;
     client.send_bytes(&frame(3, 1, &body)).await.unwrap();
     let _ = client.receive_frame().await.unwrap();
-    let grown = (gateway.peak_memory() - before) / MIB;
+    let grown = gateway.peak_growth(before) / MIB;
     assert!(grown < 256, "memory grew by {grown} MiB");
 }
 
@@ -90,6 +90,6 @@ async fn unread_answers_are_bounded() {
     let answer = timeout(PATIENCE, client.call(11, request)).await.unwrap();
     assert_eq!((answer.error_code, answer.responses[0].partitions[0].error_code), (0, 0));
     assert_eq!(answer.responses[0].partitions[0].high_watermark, 16);
-    let grown = (gateway.peak_memory() - before) / MIB;
+    let grown = gateway.peak_growth(before) / MIB;
     assert!(grown < 128, "memory grew by {grown} MiB");
 }

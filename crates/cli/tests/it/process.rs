@@ -61,6 +61,11 @@ impl GatewayProcess {
         peak.and_then(|kib| kib.parse::<u64>().ok()).expect("a number") * 1024
     }
 
+    /// How far the peak is above an earlier one, in bytes. Linux records the peak lazily, so it can fall when pages are reclaimed.
+    pub fn peak_growth(&self, earlier_peak: u64) -> u64 {
+        self.peak_memory().saturating_sub(earlier_peak)
+    }
+
     /// SIGKILL.
     pub fn kill(&mut self) {
         self.child.kill().expect("SIGKILL");

@@ -53,7 +53,7 @@ async fn producers_are_slowed_with_postgres_and_memory_stays_bounded() {
     };
     let (slow, ()) = tokio::join!(latency(&mut client), recovered);
     producers.join_all().await;
-    let grown = gateway.peak_memory() - before;
+    let grown = gateway.peak_growth(before);
     println!("{quick:?}, then {slow:?}; throttled by {throttled} ms; {} MiB more memory", grown / MIB as u64);
     assert!(slow > Duration::from_millis(200), "{slow:?}");
     assert!(grown < (PRODUCERS * MIB / 2) as u64, "{grown} bytes for {PRODUCERS} MiB that wait");

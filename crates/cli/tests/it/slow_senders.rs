@@ -33,7 +33,7 @@ async fn trickling_senders_do_not_block_other_clients() {
         }
         let topics = vec![MetadataRequestTopic::default().with_name(Some(name())); 1_000];
         assert_eq!(client.call(12, MetadataRequest::default().with_topics(Some(topics))).await.topics[0].error_code, 0);
-        let grown = (gateway.peak_memory() - before) as usize / MIB;
+        let grown = gateway.peak_growth(before) as usize / MIB;
         assert!(grown < 96, "memory grew by {grown} MiB with {api:?} requests of {size} bytes");
     }
 }
