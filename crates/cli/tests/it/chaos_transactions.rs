@@ -19,7 +19,7 @@ use rdkafka::{
     producer::{BaseRecord, DefaultProducerContext, Producer, ThreadedProducer},
 };
 use sqlx::{Connection, PgConnection};
-use testkit::{PATIENCE, wait_until};
+use testkit::{PATIENCE, Wait, wait_until, wait_until_blocking};
 use tokio::{
     runtime::Handle,
     task::{JoinHandle, spawn_blocking},
@@ -48,6 +48,15 @@ type Clerk = ThreadedProducer<DefaultProducerContext>;
 /// By its number: whether a transfer was committed; `None`: its clerk was not told.
 type Transfers = BTreeMap<i64, Option<bool>>;
 
+/// Stops the blocking tasks of a failed test. The runtime waits for them before the failure is reported.
+struct StopOnDrop(Arc<AtomicBool>);
+
+impl Drop for StopOnDrop {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_transfer_is_seen_whole_or_not_at_all() {
     let _place = crate::AT_WORK.acquire().await;
@@ -60,6 +69,7 @@ async fn a_transfer_is_seen_whole_or_not_at_all() {
         .await;
     let bootstrap = gateways.each_ref().map(GatewayProcess::bootstrap).join(",");
     let is_closing = Arc::new(AtomicBool::new(false));
+    let stop = StopOnDrop(Arc::clone(&is_closing));
     let clerks: Vec<_> = (0..CLERKS)
         .map(|number| {
             let clerk = Desk { bootstrap: bootstrap.clone(), number, url: postgres.url() };
@@ -78,7 +88,7 @@ async fn a_transfer_is_seen_whole_or_not_at_all() {
     for clerk in 0..CLERKS - 1 {
         wait_for_transfers(&postgres.url(), clerk, 10).await;
     }
-    is_closing.store(true, Ordering::Relaxed);
+    drop(stop);
     let mut told = Vec::new();
     for clerk in clerks {
         told.push(clerk.await.unwrap());
@@ -242,7 +252,7 @@ impl Desk {
             }
         }
         // Whatever is open ends with this.
-        while self.producer().is_none() {}
+        wait_until_blocking(&format!("the last producer of {}", self.name()), || self.producer().is_some());
         transfers
     }
 
@@ -267,11 +277,13 @@ impl Desk {
             Handle::current().block_on(self.time_out());
         }
         let mut commits = number % 5 != 0;
+        let wait = Wait::start();
         loop {
             let ended = match commits {
                 true => producer.commit_transaction(PATIENCE),
                 false => producer.abort_transaction(PATIENCE),
             };
+            wait.check(format!("transfer {number} of {}: {ended:?}", self.name()));
             match ended {
                 Ok(()) => return Some(commits),
                 Err(KafkaError::Transaction(error)) if error.is_retriable() => {}
@@ -285,16 +297,17 @@ impl Desk {
     /// Returns when the clerk's transaction was ended for it.
     async fn time_out(&self) {
         let sql = "SELECT state <> 'Ongoing' FROM queue.metadata_queue_kafka_transaction WHERE transactional_id = $1";
+        let wait = Wait::start();
         loop {
             if let Ok(mut connection) = PgConnection::connect(&self.url).await {
                 while let Ok(is_over) = sqlx::query_scalar(sql).bind(self.name()).fetch_one(&mut connection).await {
                     if is_over {
                         return;
                     }
-                    sleep(Duration::from_millis(50)).await;
+                    wait.pause("the transaction timeout").await;
                 }
             }
-            sleep(Duration::from_millis(50)).await;
+            wait.pause("PostgreSQL").await;
         }
     }
 }

@@ -16,7 +16,7 @@ use kafka_protocol::messages::{
 };
 use local_postgres::{LocalPostgres, Settings};
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
-use testkit::{Client, wait_until};
+use testkit::{Client, Wait, wait_until};
 
 use crate::{
     load::{Load, check_stored, stored},
@@ -52,7 +52,7 @@ impl SmallDisk {
 
     /// To the last byte.
     fn fill(&self) {
-        let mut ballast = fs::File::create(self.dir.join("ballast")).unwrap();
+        let mut ballast = fs::File::options().create(true).append(true).open(self.dir.join("ballast")).unwrap();
         while ballast.write_all(&[0; 4096]).is_ok() {}
     }
 
@@ -89,9 +89,12 @@ async fn a_full_disk_costs_time_and_no_record() {
     disk.make_room();
     goes_on(&mut reader).await;
 
-    disk.fill();
     let log = "SELECT pg_logical_emit_message(false, 'test', repeat('x', 20000000))";
+    let wait = Wait::start();
     while postgres.is_running() {
+        wait.check("PostgreSQL keeps running on a full disk");
+        // Crash recovery and checkpoints delete files.
+        disk.fill();
         // The server ends in the middle of it.
         let _ = sqlx::raw_sql(AssertSqlSafe(log)).execute(&mut sql).await;
         if let Ok(connection) = PgConnection::connect(&url).await {

@@ -16,6 +16,7 @@ use rdkafka::{
     consumer::{BaseConsumer, CommitMode, Consumer, ConsumerContext, Rebalance},
     error::KafkaError,
 };
+use testkit::wait_until_blocking;
 
 use crate::load::{Outages, Record};
 
@@ -110,6 +111,7 @@ impl Member {
 
     /// Of a member that was told to leave.
     pub fn history(self) -> History {
+        wait_until_blocking(&format!("{} to close", self.client_id), || self.thread.is_finished());
         self.thread.join().unwrap();
         let entries = std::mem::take(&mut *self.journal.entries.lock().unwrap());
         History { client_id: self.client_id, entries }

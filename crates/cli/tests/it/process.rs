@@ -8,7 +8,7 @@ use std::{
     sync::LazyLock,
 };
 
-use testkit::{PATIENCE, Wait, free_port};
+use testkit::{PATIENCE, Wait, free_port, wait_until_blocking};
 
 /// Kept open: a build that puts another binary in its place does not change what a long run starts.
 static BINARY: LazyLock<File> =
@@ -78,6 +78,7 @@ impl GatewayProcess {
         self.wait_until_it_listens();
         let terminated = Command::new("kill").args(["-TERM", &self.child.id().to_string()]).status();
         assert!(terminated.expect("kill").success());
+        wait_until_blocking("the gateway to exit", || self.child.try_wait().unwrap().is_some());
         self.child.wait().expect("the process is reaped")
     }
 

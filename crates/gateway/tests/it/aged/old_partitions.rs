@@ -1,7 +1,7 @@
 //! Frequent requests do not even lock old time partitions, and still find the rows that other writers put there.
 
 use serde_json::json;
-use testkit::{Age, LONG_WAIT_MS, TestGateway, Wait};
+use testkit::{Age, LONG_WAIT_MS, TestGateway, Wait, wait_until};
 use wire::batch::{BatchView, Records};
 
 use super::Deployment;
@@ -37,12 +37,14 @@ fn offsets(mut batches: &[u8]) -> Vec<i64> {
 /// The offset of the first record on the console's newest page. A request may end before it has found one.
 fn newest_offset(gateway: &TestGateway, topic: &str) -> i64 {
     let mut query = json!({"topic": topic});
+    let wait = Wait::start();
     loop {
         let page = Api::of(gateway).send("POST /records/query", &query).body;
         if let Some(offset) = page["records"][0]["offset"].as_str() {
             return offset.parse().unwrap();
         }
         assert!(page["cursor"].is_string(), "{page}");
+        wait.check(&page);
         query["cursor"] = page["cursor"].clone();
     }
 }
@@ -111,7 +113,7 @@ async fn rows_that_arrive_in_old_time_partitions_are_found() {
             run(&mut writer, &insert(topic, end, "now() - interval '7 days'")).await;
         }
         run(&mut writer, &send).await;
-        while deployment.workload.fetch(topic, 0, end, LONG_WAIT_MS).await == end {}
+        wait_until("the record", async || deployment.workload.fetch(topic, 0, end, LONG_WAIT_MS).await != end).await;
         end += 1;
     }
     let duplicates = format!("SELECT count(*) - count(DISTINCT (topic_id, partition_id, enqueue_seq)) FROM {MESSAGE}");
