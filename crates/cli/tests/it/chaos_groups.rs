@@ -110,7 +110,11 @@ pub async fn prepared() -> TestDatabase {
 }
 
 pub fn start(database_url: &str, node_id: u32) -> GatewayProcess {
-    let (node_id, lease) = (node_id.to_string(), LEASE.as_millis().to_string());
+    start_with_lease(database_url, node_id, LEASE)
+}
+
+pub fn start_with_lease(database_url: &str, node_id: u32, lease: Duration) -> GatewayProcess {
+    let (node_id, lease) = (node_id.to_string(), lease.as_millis().to_string());
     let options = ["--node-id", &node_id, "--coordinator-lease-ms", &lease];
     GatewayProcess::start(database_url, &[&options[..], &["--group-initial-rebalance-delay-ms", "500"]].concat())
 }

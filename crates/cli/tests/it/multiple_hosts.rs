@@ -220,7 +220,9 @@ async fn a_read_only_primary_is_reported_without_errors_in_the_log() {
     standby.promote().unwrap();
     gateway.produce("second").await;
     let log = gateway.log();
-    assert!(!log.contains("ERROR") && log.matches("WARN").count() < 20, "{log}");
+    // The restart logs one warning for each pooled connection, and the pool's size depends on the load.
+    let (_, since_restart) = log.split_once("the server is read-only").unwrap();
+    assert!(!log.contains("ERROR") && since_restart.matches("WARN").count() < 10, "{log}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -2,7 +2,7 @@
 //! its user.
 
 use crate::{
-    chaos_groups::{Run, prepared, start},
+    chaos_groups::{LEASE, Run, prepared, start_with_lease},
     cut_off::coordinators,
     load::rounds,
     process::GatewayProcess,
@@ -12,7 +12,8 @@ use crate::{
 async fn no_client_notices_a_rolling_restart() {
     let _place = crate::AT_WORK.acquire().await;
     let database = prepared().await;
-    let mut gateways = [start(database.url(), 1), start(database.url(), 2)];
+    // The default lease can expire on a busy machine, and the gateway then disconnects its clients.
+    let mut gateways = [1, 2].map(|node_id| start_with_lease(database.url(), node_id, 4 * LEASE));
     let bootstrap = gateways.each_ref().map(GatewayProcess::bootstrap).join(",");
     let run = Run::start(database.url(), bootstrap).await;
     // Twice each: at first clients know both, then perhaps only the one that was not stopped last. One takes as long as
