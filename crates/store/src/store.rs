@@ -7,6 +7,7 @@ use std::{
 };
 
 use sqlx::{Postgres, pool::PoolConnection};
+use tokio_util::sync::CancellationToken;
 
 use crate::{
     browse::Browser,
@@ -185,7 +186,8 @@ impl Store {
     }
 
     /// A transactional producer begins, with a time-out of its transactions in milliseconds; or it goes on after an error as
-    /// the one that it `expected` to be. Whoever had the id before is fenced, and what was ongoing is aborted.
+    /// the one that it `expected` to be. Whoever had the id before is fenced, and what was ongoing is aborted. Has no effect if
+    /// `disconnected` is cancelled before the transactional ID is locked.
     ///
     /// # Errors
     /// [`TransactionError`]; then nothing has changed.
@@ -194,14 +196,16 @@ impl Store {
         transactional_id: &str,
         timeout_ms: i32,
         expected: Option<Producer>,
+        disconnected: Option<&CancellationToken>,
     ) -> Result<Producer, TransactionError> {
-        let ended = retry_locked!(self.db, self.transactions.begin(transactional_id, timeout_ms, expected).await)?;
+        let begin = || self.transactions.begin(transactional_id, timeout_ms, expected, disconnected);
+        let ended = retry_locked!(self.db, begin().await)?;
         Ok(self.tell_readers(ended).await)
     }
 
     /// Commits or aborts a producer's transaction, in one of Postgres: records, offsets of groups and its state. `renews`: the
     /// producer goes on with a new epoch (KIP-890). `role`: of the database, as which rows are written; `None`: the gateway's.
-    /// Returns as which producer it goes on.
+    /// Returns as which producer it goes on. Has no effect if `disconnected` is cancelled before the transaction is locked.
     ///
     /// # Errors
     /// [`TransactionError`]; then it is as before, unless the connection was lost at the commit: the same request tells. But
@@ -213,15 +217,15 @@ impl Store {
         commits: bool,
         renews: bool,
         role: Option<&str>,
+        disconnected: Option<&CancellationToken>,
     ) -> Result<Producer, TransactionError> {
-        match retry_locked!(self.db, self.transactions.end(transactional_id, producer, commits, renews, role).await) {
+        let end =
+            |commits, role| self.transactions.end(transactional_id, producer, commits, renews, role, disconnected);
+        match retry_locked!(self.db, end(commits, role).await) {
             Ok(ended) => Ok(self.tell_readers(ended).await),
             // Trying again would not help, and readers wait for the end.
             Err(TransactionError::Store(error)) if commits && !error.is_retriable() => {
-                let ended = retry_locked!(
-                    self.db,
-                    self.transactions.end(transactional_id, producer, false, renews, None).await
-                )?;
+                let ended = retry_locked!(self.db, end(false, None).await)?;
                 self.tell_readers(ended).await;
                 Err(TransactionError::Refused(error))
             }

@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::print_stdout)]
 #![expect(unreachable_pub, reason = "a test binary has no outside")]
 
+mod abandoned_requests;
 mod audit;
 mod chaos;
 mod chaos_groups;

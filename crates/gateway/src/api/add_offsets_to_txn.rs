@@ -6,7 +6,7 @@ use store::Producer;
 use tokio::time::Instant;
 use wire::ErrorCode;
 
-use super::transaction_code::transaction_code;
+use super::{add_partitions_to_txn::add_partitions, transaction_code::transaction_code};
 use crate::{
     acl::{Operation, Resource},
     api::RequestContext,
@@ -28,7 +28,7 @@ pub(super) async fn handle(
     }
     let producer = Producer { id: request.producer_id.0, epoch: request.producer_epoch };
     let received = Instant::now();
-    let code = match ctx.shared.store.transactions.add_partitions(&request.transactional_id, producer, &[]).await {
+    let code = match add_partitions(ctx, &request.transactional_id, producer, &[]).await {
         Ok(()) => {
             ctx.shared.stalled_producers.expect_offsets(&ctx.session, &request.transactional_id, received);
             ErrorCode::None

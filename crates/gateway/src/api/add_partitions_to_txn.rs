@@ -7,7 +7,7 @@ use kafka_protocol::messages::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
     add_partitions_to_txn_response::{AddPartitionsToTxnPartitionResult, AddPartitionsToTxnTopicResult},
 };
-use store::{Producer, TopicRef};
+use store::{PartitionKey, Producer, TopicRef, TransactionError};
 use wire::ErrorCode;
 
 use super::transaction_code::transaction_code;
@@ -54,11 +54,22 @@ pub(super) async fn handle(
     }
     let producer = Producer { id: request.v3_and_below_producer_id.0, epoch: request.v3_and_below_producer_epoch };
     let id = &request.v3_and_below_transactional_id;
-    let code = match ctx.shared.store.transactions.add_partitions(id, producer, &keys).await {
+    let code = match add_partitions(ctx, id, producer, &keys).await {
         Ok(()) => ErrorCode::None,
         Err(error) => transaction_code(ctx, version >= FENCED, &error),
     };
     Ok(error_response(version, request, code))
+}
+
+/// Stops when the client disconnects, because a late attempt could begin a transaction that the producer never ends.
+pub(super) async fn add_partitions(
+    ctx: &RequestContext,
+    transactional_id: &str,
+    producer: Producer,
+    partitions: &[PartitionKey],
+) -> Result<(), TransactionError> {
+    let adding = ctx.shared.store.transactions.add_partitions(transactional_id, producer, partitions);
+    ctx.disconnected.run_until_cancelled(adding).await.unwrap_or(Err(TransactionError::Abandoned))
 }
 
 pub(super) fn error_response(

@@ -35,7 +35,10 @@ pub(super) async fn handle(
     let store = &ctx.shared.store;
     let (commits, renews) = (request.committed, version >= RENEWS);
     let role = ctx.session.principal().role().map(|role| &**role);
-    match store.end_transaction(&request.transactional_id, producer, commits, renews, role).await {
+    match store
+        .end_transaction(&request.transactional_id, producer, commits, renews, role, Some(&ctx.disconnected))
+        .await
+    {
         Ok(next) if renews => {
             Ok(EndTxnResponse::default().with_producer_id(ProducerId(next.id)).with_producer_epoch(next.epoch))
         }

@@ -65,7 +65,7 @@ async fn begin(
     if !(1..=ctx.shared.config.transactions.transaction_max_timeout_ms).contains(&timeout_ms) {
         return Err(ErrorCode::InvalidTransactionTimeout);
     }
-    let begun = ctx.shared.store.begin_producer(transactional_id, timeout_ms, expected).await;
+    let begun = ctx.shared.store.begin_producer(transactional_id, timeout_ms, expected, Some(&ctx.disconnected)).await;
     begun.map_err(|error| transaction_code(ctx, version >= FENCED, &error))
 }
 

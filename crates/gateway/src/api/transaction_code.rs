@@ -13,6 +13,7 @@ pub(super) fn transaction_code(ctx: &RequestContext, knows_fencing: bool, error:
         TransactionError::Fenced if knows_fencing => ErrorCode::ProducerFenced,
         TransactionError::Fenced => ErrorCode::InvalidProducerEpoch,
         TransactionError::InvalidState => ErrorCode::InvalidTxnState,
+        TransactionError::Abandoned => ErrorCode::CoordinatorLoadInProgress,
         // Only where records are written: clients that know the code abort, which has happened already.
         TransactionError::Refused(_) => ErrorCode::TransactionAbortable,
         TransactionError::Store(error) => ctx.store_code(error),

@@ -73,7 +73,7 @@ async fn with_maintenance_off_everything_stays_until_somebody_else_does_it() {
     // The task that aborts transactions has the same interval, so its runs show that retention has had its turn.
     let store = gateway.database().store();
     for _ in 0..3 {
-        let producer = store.begin_producer("expires", 1, None).await.unwrap();
+        let producer = store.begin_producer("expires", 1, None, None).await.unwrap();
         store.transactions.add_partitions("expires", producer, &[]).await.unwrap();
         wait_for_sql(&mut sql, "state = 'CompleteAbort' FROM queue.metadata_queue_kafka_transaction").await;
     }

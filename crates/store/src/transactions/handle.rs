@@ -5,6 +5,7 @@ use std::{
 
 use sqlx::{Row, postgres::PgRow};
 use tokio::sync::{OwnedMutexGuard, Semaphore};
+use tokio_util::sync::CancellationToken;
 
 use super::{
     batch_statements::BatchSearches,
@@ -93,6 +94,12 @@ impl TransactionError {
     }
 }
 
+/// A producer that has disconnected may have retried its request and begun another transaction with the same epoch. Call
+/// this with the row locked: from then on a retry has to wait, so even a long commit can finish.
+fn check_connected(disconnected: Option<&CancellationToken>) -> Result<(), TransactionError> {
+    if disconnected.is_some_and(CancellationToken::is_cancelled) { Err(TransactionError::Abandoned) } else { Ok(()) }
+}
+
 impl Transactions {
     pub(crate) fn new(db: Database, groups: Groups, recovery: Recovery) -> Transactions {
         let statements = Arc::new(TransactionStatements::new(db.tables()));
@@ -125,6 +132,7 @@ impl Transactions {
         transactional_id: &str,
         timeout_ms: i32,
         expected: Option<Producer>,
+        disconnected: Option<&CancellationToken>,
     ) -> Result<Ended, TransactionError> {
         let _turn = self.turn(transactional_id).await;
         let _place = self.ends.acquire().await;
@@ -137,6 +145,7 @@ impl Transactions {
         let hold = Bound::new(self.statements.hold()).bind(id);
         let (_, locked) =
             self.hold(&mut transaction, hold, recovery_epoch).await?.ok_or(TransactionError::UnknownProducer)?;
+        check_connected(disconnected)?;
         let found = &locked.stored;
         let new_id = self.next_producer_id(&mut transaction, found).await?;
         let begun = Transaction { timeout_ms, ..found.begin(expected, new_id)? };
@@ -199,6 +208,7 @@ impl Transactions {
         commits: bool,
         renews: bool,
         role: Option<&str>,
+        disconnected: Option<&CancellationToken>,
     ) -> Result<Ended, TransactionError> {
         let _turn = self.turn(transactional_id).await;
         let _place = self.ends.acquire().await;
@@ -213,6 +223,7 @@ impl Transactions {
         let mut results = transaction.flush().await.map_err(StoreError::from)?;
         let locked =
             self.locked(results.rows(held).first().ok_or(TransactionError::UnknownProducer)?, recovery_epoch)?;
+        check_connected(disconnected)?;
         let found = &locked.stored;
         match found.check_end(producer, commits, renews)? {
             Ending::Now => {}

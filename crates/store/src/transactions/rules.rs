@@ -31,6 +31,8 @@ pub enum TransactionError {
     Fenced,
     #[error("the operation is not valid in the transaction's current state")]
     InvalidState,
+    #[error("the producer disconnected before its request could take effect")]
+    Abandoned,
     /// Postgres does not take the records as rows, because of a constraint or a trigger of the database's owner.
     #[error("the transaction was aborted: {0}")]
     Refused(StoreError),
@@ -231,7 +233,7 @@ mod tests {
             Err(TransactionError::UnknownProducer) => "unknown",
             Err(TransactionError::Fenced) => "fenced",
             Err(TransactionError::InvalidState) => "state",
-            Err(TransactionError::Refused(_) | TransactionError::Store(_)) => "store",
+            Err(TransactionError::Abandoned | TransactionError::Refused(_) | TransactionError::Store(_)) => "store",
         }
     }
 

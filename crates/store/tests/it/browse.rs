@@ -200,7 +200,7 @@ fn random_filter(rng: &mut StdRng) -> RecordFilter {
 }
 
 async fn append_transaction(log: &Log, rng: &mut StdRng, partition: i32) {
-    let producer = log.store.begin_producer("id", 60_000, None).await.unwrap();
+    let producer = log.store.begin_producer("id", 60_000, None, None).await.unwrap();
     log.store.transactions.add_partitions("id", producer, &[log.key(partition)]).await.unwrap();
     let fields = ProducerFields {
         producer_id: producer.id,
@@ -221,7 +221,7 @@ async fn append_transaction(log: &Log, rng: &mut StdRng, partition: i32) {
         reservation: Box::new(()),
     };
     log.store.log.append(append).await.unwrap().unwrap();
-    log.store.end_transaction("id", producer, rng.random_bool(0.4), false, None).await.unwrap();
+    log.store.end_transaction("id", producer, rng.random_bool(0.4), false, None, None).await.unwrap();
 }
 
 async fn fill_randomly(database: &TestDatabase, rng: &mut StdRng, partitions: i32) -> Log {

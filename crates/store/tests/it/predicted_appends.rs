@@ -57,15 +57,15 @@ async fn a_known_producer_cannot_write_outside_its_transaction() {
     let mut log = Log::create(&database, 2).await;
     log.format = StorageFormat::Batches;
     let store = &log.store;
-    let producer = store.begin_producer("id", 60_000, None).await.unwrap();
+    let producer = store.begin_producer("id", 60_000, None, None).await.unwrap();
     for (sequence, case) in (0..).zip(["ended", "another partition", "fenced"]) {
         store.transactions.add_partitions("id", producer, &[log.key(0)]).await.unwrap();
         log.append(0, transactional(producer, sequence)).await.unwrap();
-        store.end_transaction("id", producer, true, false, None).await.unwrap();
+        store.end_transaction("id", producer, true, false, None, None).await.unwrap();
         if case == "another partition" {
             store.transactions.add_partitions("id", producer, &[log.key(1)]).await.unwrap();
         } else if case == "fenced" {
-            let successor = store.begin_producer("id", 60_000, None).await.unwrap();
+            let successor = store.begin_producer("id", 60_000, None, None).await.unwrap();
             store.transactions.add_partitions("id", successor, &[log.key(0)]).await.unwrap();
         }
         match log.append(0, transactional(producer, sequence + 1)).await {
@@ -83,15 +83,15 @@ async fn ending_with_another_producers_id_does_not_touch_its_transaction() {
     let mut log = Log::create(&database, 1).await;
     log.format = StorageFormat::Batches;
     let (store, mut holder) = (&log.store, database.connection().await);
-    let victim = store.begin_producer("victim", 60_000, None).await.unwrap();
-    store.begin_producer("other", 60_000, None).await.unwrap();
+    let victim = store.begin_producer("victim", 60_000, None, None).await.unwrap();
+    store.begin_producer("other", 60_000, None, None).await.unwrap();
     store.transactions.add_partitions("victim", victim, &[log.key(0)]).await.unwrap();
     log.append(0, transactional(victim, 0)).await.unwrap();
     // A request that touched these rows would fail with a lock timeout instead.
     let rows =
         "BEGIN; SELECT FROM queue.metadata_queue_kafka_transaction_partition, queue.metadata_queue_message FOR UPDATE";
     run(&mut holder, rows).await;
-    let ended = store.end_transaction("other", victim, true, false, None).await;
+    let ended = store.end_transaction("other", victim, true, false, None, None).await;
     assert!(matches!(ended, Err(store::TransactionError::UnknownProducer)), "{ended:?}");
 }
 

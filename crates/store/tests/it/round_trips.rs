@@ -76,7 +76,7 @@ async fn a_transaction_with_records_and_an_offset_takes_six() {
     let (mut log, counter) = counted(&database).await;
     log.format = StorageFormat::Batches;
     let (store, mut next) = (&log.store, 0);
-    let producer = store.begin_producer("id", 60_000, None).await.unwrap();
+    let producer = store.begin_producer("id", 60_000, None, None).await.unwrap();
     let transaction = async || {
         store.transactions.add_partitions("id", producer, &[log.key(0)]).await.unwrap();
         let mut batch = Batch::new(ProducerFields {
@@ -95,7 +95,7 @@ async fn a_transaction_with_records_and_an_offset_takes_six() {
             BTreeMap::from([(log.key(1), NewOffset { offset: Offset::new(next.into()), ..Default::default() })]);
         let pending = PendingOffsets { transactional_id: "id", producer, group: "g", offsets: &offsets, slot: None };
         assert!(store.transactions.keep_offsets(&pending).await.unwrap());
-        store.end_transaction("id", producer, true, false, None).await.unwrap();
+        store.end_transaction("id", producer, true, false, None, None).await.unwrap();
     };
     assert_eq!(counter.fewest(transaction).await, 6);
     assert_eq!(log.values(0).await, ["x"; 120]);

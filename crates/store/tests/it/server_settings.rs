@@ -61,9 +61,9 @@ async fn every_write_commits_durably_and_follows_a_stronger_setting() {
         log.append(0, plain(&["x"])).await.unwrap();
         commit(&log.store, configured, log.key(0), at(1)).await;
         create(&log.store, configured, 1).await;
-        let producer = log.store.begin_producer("t", 60_000, None).await.unwrap();
+        let producer = log.store.begin_producer("t", 60_000, None, None).await.unwrap();
         log.store.transactions.add_partitions("t", producer, &[log.key(0)]).await.unwrap();
-        log.store.end_transaction("t", producer, true, false, None).await.unwrap();
+        log.store.end_transaction("t", producer, true, false, None, None).await.unwrap();
         let recorded = "WITH d AS (DELETE FROM commits RETURNING entry) SELECT DISTINCT entry FROM d ORDER BY 1";
         assert_eq!(texts(&mut sql, recorded).await, TABLES.map(|table| format!("{table} {effective}")));
     }

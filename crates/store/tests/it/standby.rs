@@ -40,7 +40,7 @@ async fn repeats_are_answered_when_a_standby_has_what_they_repeat() {
     let database = TestDatabase::on_private_server().await;
     let log = Log::create(&database, 1).await;
     let mut sql = database.connection().await;
-    let producer = log.store.begin_producer("t", 60_000, None).await.unwrap();
+    let producer = log.store.begin_producer("t", 60_000, None, None).await.unwrap();
     log.store.transactions.add_partitions("t", producer, &[log.key(0)]).await.unwrap();
     set_standbys(&mut sql, "*").await;
 
@@ -59,7 +59,7 @@ async fn repeats_are_answered_when_a_standby_has_what_they_repeat() {
     let mut again = Box::pin(log.append(0, idempotent(7, 0, sequence, &["x"])));
     assert!(unless_it_waits(&database, &mut again).await.is_none(), "no standby has it");
 
-    let end = async |producer: Producer| log.store.end_transaction("t", producer, true, false, None).await;
+    let end = async |producer: Producer| log.store.end_transaction("t", producer, true, false, None, None).await;
     assert!(unless_it_waits(&database, end(producer)).await.is_none());
     end_waits(&mut sql).await;
     assert!(unless_it_waits(&database, end(producer)).await.is_none(), "no standby has the end");

@@ -38,7 +38,7 @@ struct Sender {
 
 impl Sender {
     async fn begin(log: &Log) -> Sender {
-        let producer = log.store.begin_producer(ID, MINUTE, None).await.unwrap();
+        let producer = log.store.begin_producer(ID, MINUTE, None, None).await.unwrap();
         Sender { producer, next_sequence: BTreeMap::new(), named: None }
     }
 
@@ -74,7 +74,10 @@ impl Sender {
     }
 
     async fn end(&self, log: &Log, commits: bool) {
-        assert_eq!(log.store.end_transaction(ID, self.producer, commits, false, None).await.unwrap(), self.producer);
+        assert_eq!(
+            log.store.end_transaction(ID, self.producer, commits, false, None, None).await.unwrap(),
+            self.producer
+        );
     }
 }
 
@@ -315,7 +318,7 @@ async fn who_is_no_part_of_a_transaction_writes_nothing() {
 
     let mut second = Sender::begin(&log).await;
     assert!(matches!(first.send(&log, 0, &["x"]).await, Err(AppendError::StaleProducerEpoch)));
-    let ended = log.store.end_transaction(ID, first.producer, true, false, None).await;
+    let ended = log.store.end_transaction(ID, first.producer, true, false, None, None).await;
     assert!(matches!(ended, Err(TransactionError::Fenced)));
     second.add(&log, &[0]).await;
     second.send(&log, 0, &["a"]).await.unwrap();
@@ -331,7 +334,7 @@ async fn who_is_no_part_of_a_transaction_writes_nothing() {
 async fn a_transaction_whose_time_is_up_is_aborted_and_its_producer_fenced() {
     let database = TestDatabase::new().await;
     let log = Log::create(&database, 1).await;
-    let producer = log.store.begin_producer(ID, 1, None).await.unwrap();
+    let producer = log.store.begin_producer(ID, 1, None, None).await.unwrap();
     let mut sender = Sender { producer, next_sequence: BTreeMap::new(), named: None };
     sender.add(&log, &[0]).await;
     let sent = sender.send(&log, 0, &["late"]).await;
@@ -375,7 +378,7 @@ async fn records_that_the_database_refuses_end_their_transaction() {
     let mut sender = Sender::begin_in(&log, &[0]).await;
     sender.send(&log, 0, &["good", "bad"]).await.unwrap();
     log.append(0, plain(&["after"])).await.unwrap();
-    let ended = log.store.end_transaction(ID, sender.producer, true, false, None).await;
+    let ended = log.store.end_transaction(ID, sender.producer, true, false, None, None).await;
     assert!(matches!(ended, Err(TransactionError::Refused(_))), "{ended:?}");
     assert_eq!(log.committed(0).await, ["after"]);
     sender.end(&log, false).await;
@@ -421,12 +424,12 @@ async fn an_end_that_is_asked_for_twice_happens_once() {
     let log = Log::create(&database, 1).await;
     let mut sender = Sender::begin_in(&log, &[0]).await;
     sender.send(&log, 0, &["a"]).await.unwrap();
-    let ends = (0..4).map(|_| log.store.end_transaction(ID, sender.producer, true, true, None));
+    let ends = (0..4).map(|_| log.store.end_transaction(ID, sender.producer, true, true, None, None));
     let next: Vec<_> = futures::future::join_all(ends).await.into_iter().map(Result::unwrap).collect();
     assert!(next.iter().all(|producer| producer.epoch == sender.producer.epoch + 1), "{next:?}");
     assert_eq!(log.committed(0).await, ["a"]);
-    let other = log.store.end_transaction(ID, sender.producer, false, true, None).await;
+    let other = log.store.end_transaction(ID, sender.producer, false, true, None, None).await;
     assert!(matches!(other, Err(TransactionError::InvalidState)));
-    let unknown = log.store.end_transaction("nobody", sender.producer, true, true, None).await;
+    let unknown = log.store.end_transaction("nobody", sender.producer, true, true, None, None).await;
     assert!(matches!(unknown, Err(TransactionError::UnknownProducer)), "{unknown:?}");
 }

@@ -41,7 +41,7 @@ async fn the_views_agree_with_the_functions_on_every_kind_of_log() {
         )
         .await;
     let topic_id = queue.store.catalog.topic("jobs").await.unwrap().unwrap().id;
-    let producer = queue.store.begin_producer("open", 60_000, None).await.unwrap();
+    let producer = queue.store.begin_producer("open", 60_000, None, None).await.unwrap();
     queue.store.transactions.add_partitions("open", producer, &[store::PartitionKey::new(topic_id, 7)]).await.unwrap();
     queue.run("UPDATE queue.metadata_queue_kafka_transaction_partition SET first_seq = 9").await;
 

@@ -58,7 +58,7 @@ async fn a_large_one_makes_nobody_wait() {
     run(&mut sql, gate).await;
     let store = log.store.clone();
     let producer = sender.producer;
-    let ending = tokio::spawn(async move { store.end_transaction(ID, producer, true, false, None).await });
+    let ending = tokio::spawn(async move { store.end_transaction(ID, producer, true, false, None, None).await });
     wait_for_lock_waiters(&mut sql, 1).await;
     let appended = 5;
     for _ in 0..appended {

@@ -11,7 +11,7 @@ use crate::{offsets::commit, records::Log, run};
 const GROUP: &str = "readers";
 
 async fn begin(log: &Log, transactional_id: &str) -> Producer {
-    let producer = log.store.begin_producer(transactional_id, MINUTE, None).await.unwrap();
+    let producer = log.store.begin_producer(transactional_id, MINUTE, None, None).await.unwrap();
     log.store.transactions.add_partitions(transactional_id, producer, &[]).await.unwrap();
     producer
 }
@@ -23,7 +23,7 @@ pub(super) async fn keep(log: &Log, transactional_id: &str, producer: Producer, 
 }
 
 async fn end(log: &Log, transactional_id: &str, producer: Producer) {
-    log.store.end_transaction(transactional_id, producer, true, false, None).await.unwrap();
+    log.store.end_transaction(transactional_id, producer, true, false, None, None).await.unwrap();
 }
 
 async fn committed(log: &Log) -> Option<i64> {
@@ -74,7 +74,7 @@ async fn an_old_one_does_not_expire_while_a_new_one_waits() {
     keep(&log, "a", producer, log.key(0), 7).await;
     let expire = async || log.store.groups.expire_offsets(Duration::from_secs(3_600), &[], &[]).await.unwrap();
     assert_eq!(expire().await, 0);
-    log.store.end_transaction("a", producer, false, false, None).await.unwrap();
+    log.store.end_transaction("a", producer, false, false, None, None).await.unwrap();
     assert_eq!(committed(&log).await, Some(5));
     assert_eq!(expire().await, 1);
 }
