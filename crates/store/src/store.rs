@@ -185,9 +185,8 @@ impl Store {
         self.log.bounds_moved(&starts.keys().copied().collect::<Vec<_>>()).await
     }
 
-    /// A transactional producer begins, with a time-out of its transactions in milliseconds; or it goes on after an error as
-    /// the one that it `expected` to be. Whoever had the id before is fenced, and what was ongoing is aborted. Has no effect if
-    /// `disconnected` is cancelled before the transactional ID is locked.
+    /// Initializes a transactional producer, or resumes the `expected` producer after an error. Fences the previous producer
+    /// and aborts its ongoing transaction. Has no effect if `disconnected` is cancelled before the transactional ID is locked.
     ///
     /// # Errors
     /// [`TransactionError`]; then nothing has changed.
