@@ -7,7 +7,7 @@ use kafka_protocol::messages::{
 use sqlx::PgConnection;
 use testkit::{Client, LONG_WAIT, LONG_WAIT_MS, TestDatabase, TestGateway, wait_until};
 
-use crate::{link::Link, process::GatewayProcess, supervised::health};
+use crate::{chaos_groups::start_with_lease, link::Link, supervised::health};
 
 const COORDINATOR_LOAD_IN_PROGRESS: i16 = 14;
 
@@ -40,10 +40,9 @@ async fn state(sql: &mut PgConnection) -> (String, i16) {
 async fn a_request_that_was_retried_on_another_gateway_does_not_end_the_next_transaction() {
     let database = TestDatabase::on_private_server().await;
     let link = Link::to(database.server().port()).await;
-    let delayed =
-        GatewayProcess::start(&link.url(database.url()), &["--node-id", "1", "--coordinator-lease-ms", "600000"]);
+    let delayed = start_with_lease(&link.url(database.url()), 1, LONG_WAIT);
     wait_until("the first gateway", async || health(delayed.http_address()).status.success()).await;
-    let other = GatewayProcess::start(database.url(), &["--node-id", "2", "--coordinator-lease-ms", "600000"]);
+    let other = start_with_lease(database.url(), 2, LONG_WAIT);
     let (mut client, mut sql) = (Client::connect(other.address()).await, database.connection().await);
 
     for commits in [true, false] {
