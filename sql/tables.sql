@@ -174,6 +174,17 @@ CREATE TABLE queue.metadata_queue_kafka_group_member (
     FOREIGN KEY (group_id) REFERENCES queue.metadata_queue_kafka_group(group_id) ON DELETE CASCADE
 ) WITH (fillfactor=50);
 
+CREATE TABLE queue.metadata_queue_kafka_job (
+    id bigint NOT NULL,
+    topic_id bigint NOT NULL,
+    run_at timestamptz NOT NULL,
+    priority smallint NOT NULL,
+    key text,
+    value bytea NOT NULL,
+    PRIMARY KEY (id)
+) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
+CREATE INDEX metadata_queue_kafka_job_due ON queue.metadata_queue_kafka_job (topic_id, priority, run_at, id);
+
 CREATE TABLE queue.metadata_queue_kafka_migration (
     script text NOT NULL,
     checksum text NOT NULL,
@@ -219,8 +230,10 @@ CREATE TABLE queue.metadata_queue_kafka_outbox (
     priority smallint,
     deliver_at timestamptz,
     binary_key bytea,
+    job_id bigint,
     PRIMARY KEY (transaction_id, topic_id, partition_id, id)
 ) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
+CREATE INDEX metadata_queue_kafka_outbox_job ON queue.metadata_queue_kafka_outbox (job_id) WHERE job_id IS NOT NULL;
 
 CREATE TABLE queue.metadata_queue_kafka_outbox_commit (
     transaction_id xid8 NOT NULL,
@@ -231,6 +244,7 @@ CREATE TABLE queue.metadata_queue_kafka_outbox_commit (
     is_requeued boolean,
     is_prepared boolean,
     precedes xid8[],
+    priority smallint,
     PRIMARY KEY (transaction_id, topic_id, partition_id)
 ) WITH (fillfactor=50, autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
 CREATE INDEX metadata_queue_kafka_outbox_commit_position ON queue.metadata_queue_kafka_outbox_commit (topic_id, partition_id, "position") WHERE "position" IS NOT NULL;
@@ -252,6 +266,7 @@ CREATE TABLE queue.metadata_queue_kafka_partition (
     measured_payload_bytes bigint,
     measured_records bigint,
     retention_deferred boolean NOT NULL DEFAULT false,
+    purged_seq bigint,
     PRIMARY KEY (topic_id, partition_id),
     FOREIGN KEY (topic_id) REFERENCES queue.metadata_queue_topic(id) ON DELETE CASCADE,
     CHECK (compacted_seq >= 0),
@@ -286,6 +301,15 @@ CREATE TABLE queue.metadata_queue_kafka_queue (
     FOREIGN KEY (topic_id) REFERENCES queue.metadata_queue_topic(id) ON DELETE CASCADE,
     CHECK (partition_id >= '-1'::integer)
 );
+CREATE INDEX metadata_queue_kafka_queue_topic ON queue.metadata_queue_kafka_queue (topic_id, partition_id);
+
+CREATE TABLE queue.metadata_queue_kafka_queue_count (
+    owner_id bigint NOT NULL,
+    kind text NOT NULL,
+    slot bigint NOT NULL,
+    records bigint NOT NULL,
+    PRIMARY KEY (owner_id, kind, slot)
+) WITH (fillfactor=50, autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
 
 CREATE TABLE queue.metadata_queue_kafka_queue_dead (
     queue_id bigint NOT NULL,
@@ -309,8 +333,31 @@ CREATE TABLE queue.metadata_queue_kafka_queue_delivery (
     priority smallint NOT NULL,
     member_id text,
     seqs int8multirange NOT NULL,
+    last_error text,
     PRIMARY KEY (queue_id, id)
 ) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
+
+CREATE TABLE queue.metadata_queue_kafka_queue_key (
+    queue_id bigint NOT NULL,
+    delivery_id bigint NOT NULL,
+    seqs bigint[] NOT NULL,
+    key_hashes bigint[] NOT NULL,
+    PRIMARY KEY (queue_id, delivery_id)
+) WITH (toast_tuple_target=8160, autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
+
+CREATE TABLE queue.metadata_queue_kafka_queue_layout (
+    topic_id bigint NOT NULL,
+    partition_id integer NOT NULL,
+    token bigint NOT NULL,
+    recent_from timestamptz NOT NULL,
+    created_at timestamptz NOT NULL,
+    end_seqs bigint[] NOT NULL,
+    times timestamptz[] NOT NULL,
+    last_seqs bigint[],
+    PRIMARY KEY (topic_id, partition_id),
+    FOREIGN KEY (topic_id) REFERENCES queue.metadata_queue_topic(id) ON DELETE CASCADE
+);
+CREATE INDEX metadata_queue_kafka_queue_layout_priorities ON queue.metadata_queue_kafka_queue_layout (topic_id, partition_id) WHERE last_seqs IS NOT NULL;
 
 CREATE TABLE queue.metadata_queue_kafka_queue_publication (
     queue_id bigint NOT NULL,
@@ -327,6 +374,19 @@ CREATE TABLE queue.metadata_queue_kafka_queue_receipt (
     locked_until timestamptz,
     PRIMARY KEY (queue_id, delivery_id, is_extension, seq)
 ) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
+
+CREATE TABLE queue.metadata_queue_kafka_queue_retained (
+    topic_id bigint NOT NULL,
+    partition_id integer NOT NULL,
+    seq bigint NOT NULL,
+    row_seq bigint NOT NULL,
+    needed_at timestamptz NOT NULL,
+    deliver_at timestamptz,
+    priority smallint NOT NULL,
+    PRIMARY KEY (topic_id, partition_id, seq),
+    FOREIGN KEY (topic_id) REFERENCES queue.metadata_queue_topic(id) ON DELETE CASCADE
+);
+CREATE INDEX metadata_queue_kafka_queue_retained_expiry ON queue.metadata_queue_kafka_queue_retained (topic_id, partition_id, needed_at);
 
 CREATE TABLE queue.metadata_queue_kafka_queue_state (
     queue_id bigint NOT NULL,
@@ -351,10 +411,15 @@ CREATE TABLE queue.metadata_queue_kafka_queue_waiting (
     priority smallint NOT NULL,
     is_imported boolean NOT NULL DEFAULT false,
     seqs int8multirange NOT NULL,
+    key_hash bigint,
+    is_estimate boolean NOT NULL DEFAULT false,
+    is_timed_out boolean NOT NULL DEFAULT false,
+    last_error text,
     PRIMARY KEY (queue_id, first_seq)
 ) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
 CREATE INDEX metadata_queue_kafka_queue_waiting_due ON queue.metadata_queue_kafka_queue_waiting (queue_id, priority, due_at, first_seq);
 CREATE INDEX metadata_queue_kafka_queue_waiting_imported ON queue.metadata_queue_kafka_queue_waiting (queue_id) WHERE is_imported;
+CREATE INDEX metadata_queue_kafka_queue_waiting_key ON queue.metadata_queue_kafka_queue_waiting (key_hash, queue_id, due_at, first_seq) WHERE key_hash IS NOT NULL;
 
 CREATE TABLE queue.metadata_queue_kafka_retention (
     topic_id bigint NOT NULL,
@@ -362,6 +427,13 @@ CREATE TABLE queue.metadata_queue_kafka_retention (
     looked_at timestamptz NOT NULL,
     PRIMARY KEY (topic_id),
     FOREIGN KEY (topic_id) REFERENCES queue.metadata_queue_topic(id) ON DELETE CASCADE
+);
+
+CREATE TABLE queue.metadata_queue_kafka_role_restriction (
+    role regrole NOT NULL,
+    topics text[],
+    consumer_groups text[],
+    PRIMARY KEY (role)
 );
 
 CREATE TABLE queue.metadata_queue_kafka_saved_ends (
@@ -510,6 +582,17 @@ CREATE TABLE queue.metadata_queue_kafka_transaction_partition (
 ) WITH (fillfactor=50, autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
 CREATE INDEX metadata_queue_kafka_transaction_partition_producer ON queue.metadata_queue_kafka_transaction_partition (producer_id);
 
+CREATE TABLE queue.metadata_queue_kafka_unique_key (
+    topic_id bigint NOT NULL,
+    expires_at timestamptz NOT NULL,
+    job_id bigint,
+    follows_job boolean NOT NULL DEFAULT false,
+    key_hash bytea NOT NULL,
+    PRIMARY KEY (topic_id, key_hash)
+) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
+CREATE INDEX metadata_queue_kafka_unique_key_expiry ON queue.metadata_queue_kafka_unique_key (expires_at);
+CREATE INDEX metadata_queue_kafka_unique_key_job ON queue.metadata_queue_kafka_unique_key (job_id) WHERE job_id IS NOT NULL;
+
 CREATE TABLE queue.metadata_queue_message (
     id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
     topic_id bigint NOT NULL,
@@ -540,6 +623,7 @@ ALTER TABLE queue.metadata_queue_message ALTER payload SET STORAGE EXTERNAL;
 CREATE INDEX idx_metadata_queue_message_dequeue ON queue.metadata_queue_message (topic_id, partition_id, priority, enqueue_seq) WHERE priority <> 5;
 CREATE INDEX idx_metadata_queue_message_enqueued_brin ON queue.metadata_queue_message USING brin (enqueued_at);
 CREATE INDEX idx_metadata_queue_message_id ON queue.metadata_queue_message (id);
+CREATE INDEX idx_metadata_queue_message_kafka_delayed ON queue.metadata_queue_message (topic_id, partition_id, priority, enqueue_seq, kafka_deliver_at) WHERE kafka_deliver_at IS NOT NULL;
 CREATE INDEX idx_metadata_queue_message_kafka_producer ON queue.metadata_queue_message (topic_id, partition_id, kafka_producer_id, enqueue_seq) WHERE kafka_producer_id IS NOT NULL;
 
 CREATE TABLE queue.metadata_queue_message_group_lease (

@@ -104,6 +104,18 @@ groups:
             the reasons in the dead_records view, fix the cause, and run pgqueue-gateway redrive --group GROUP before
             the records expire.
 
+      - alert: QueueRecordsExpired
+        expr: >-
+          max by (job, consumergroup, topic) (pgqueue_gateway_queue_expired_records_total)
+          - min by (job, consumergroup, topic) (min_over_time(pgqueue_gateway_queue_expired_records_total[1h])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Retention removed {{ $value }} unfinished records of {{ $labels.consumergroup }} from {{ $labels.topic }}"
+          description: >-
+            In the last hour, records reached a retention limit before the group had finished them. They are lost. Add
+            workers, raise the topic's retention limits, or delete the group if it is unused. See "Retention" in
+            docs/queues.md.
+
       - alert: GroupPastTheEnd
         expr: kafka_consumergroup_ahead > 0
         for: 5m

@@ -23,6 +23,7 @@ BEGIN
     ELSIF partitions NOT BETWEEN 1 AND {MAX_PARTITIONS} THEN
         RAISE EXCEPTION 'partitions must be from 1 to {MAX_PARTITIONS}, not %', partitions USING ERRCODE = 'invalid_parameter_value';
     END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_authorize(NULL, topic);
     own := __SCHEMA__.__PREFIX___kafka_validate_topic_configs(configs);
 
     IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = $1) THEN

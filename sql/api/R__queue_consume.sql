@@ -1,34 +1,35 @@
 -- Reads a topic in order from SQL, with the group's offsets in the caller's transaction (docs/sql.md).
 
 -- step: advancing the offset of one partition
--- Returns the records that it passed. Returns none if another transaction is reading the partition, or has moved its offset
--- since this transaction's snapshot.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_consume_partition(grp text, topic bigint, partition int, max_records int)
-RETURNS int8multirange
+-- Returns the records that it passed, and bounds for their enqueued_at. Returns NULL if another transaction is reading the partition.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_consume_next(grp text, topic bigint, partition int, max_records int,
+    OUT seqs int8multirange, OUT since timestamptz, OUT until timestamptz)
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
-    log     record;
-    stored  record;
-    scanned record;
+    log       CONSTANT record := __SCHEMA__.__PREFIX___kafka_queue_log(topic, partition, true);
+    offset_id bigint;
+    stored    record;
+    scanned   record;
 BEGIN
-    SELECT b.start_seq, b.end_seq, o.id AS offset_id INTO log
-      FROM __SCHEMA__.__PREFIX___kafka_queue_bounds(topic, partition, true) b
+    SELECT o.id INTO offset_id FROM (SELECT) one
       LEFT JOIN __SCHEMA__.__PREFIX___consumer_offset o ON o.consumer_group = grp AND o.topic_id = topic AND o.partition_id = partition
-     WHERE greatest(o.offset_value + 1, b.start_seq) < b.end_seq AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_owner(grp, topic, partition));
+     WHERE greatest(o.offset_value + 1, log.start_seq) < log.end_seq AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_owner(grp, topic, partition));
     IF NOT FOUND OR NOT pg_try_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, partition)) THEN
-        RETURN '{}';
+        RETURN;
     END IF;
-    IF log.offset_id IS NULL THEN
+    IF offset_id IS NULL THEN
         INSERT INTO __SCHEMA__.__PREFIX___consumer_offset (consumer_group, topic_id, partition_id) VALUES (grp, topic, partition) ON CONFLICT DO NOTHING;
     END IF;
     SELECT o.id, greatest(o.offset_value, log.start_seq - 1) AS after_seq INTO stored FROM __SCHEMA__.__PREFIX___consumer_offset o
      WHERE o.consumer_group = grp AND o.topic_id = topic AND o.partition_id = partition FOR NO KEY UPDATE SKIP LOCKED;
     IF stored.after_seq + 1 < log.end_seq IS NOT TRUE THEN
-        RETURN '{}';
+        RETURN;
     END IF;
-    scanned := __SCHEMA__.__PREFIX___kafka_queue_scan(topic, partition, NULL, stored.after_seq, log.end_seq, max_records, 9223372036854775807, true, false, NULL, NULL);
+    scanned := __SCHEMA__.__PREFIX___kafka_queue_scan(log.layout, NULL, stored.after_seq, log.end_seq, max_records, 9223372036854775807, true, false, NULL, NULL);
     UPDATE __SCHEMA__.__PREFIX___consumer_offset o SET offset_value = scanned.last_seq WHERE o.id = stored.id;
-    RETURN scanned.seqs;
+    seqs := scanned.seqs;
+    since := scanned.since;
+    until := scanned.until;
 END
 $$;
 
@@ -48,10 +49,11 @@ AS $$
 DECLARE
     source __SCHEMA__.__PREFIX___topic;
     p      int;
-    seqs   int8multirange;
+    next   record;
 BEGIN
     SELECT * INTO source FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = $2 AND t.kafka_deleted_at IS NULL;
     PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_reader(consumer_group, topic, FOUND, max_records);
+    PERFORM __SCHEMA__.__PREFIX___kafka_authorize(consumer_group, topic);
     -- Its offset says nothing about the records that are in flight or finished above it.
     IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q, __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s
                 WHERE q.consumer_group = $1 AND q.topic_id = source.id AND NOT s.is_handed_over) THEN
@@ -62,17 +64,18 @@ BEGIN
     PERFORM __SCHEMA__.__PREFIX___kafka_queue_register(consumer_group, source.id);
     FOREACH p IN ARRAY __SCHEMA__.__PREFIX___kafka_queue_rotate(ARRAY(SELECT generate_series(0, source.partition_count - 1))) LOOP
         IF current_setting('transaction_isolation') = 'read committed' THEN
-            seqs := __SCHEMA__.__PREFIX___kafka_consume_partition(consumer_group, source.id, p, max_records);
+            next := __SCHEMA__.__PREFIX___kafka_consume_next(consumer_group, source.id, p, max_records);
         ELSE
             BEGIN
-                seqs := __SCHEMA__.__PREFIX___kafka_consume_partition(consumer_group, source.id, p, max_records);
+                next := __SCHEMA__.__PREFIX___kafka_consume_next(consumer_group, source.id, p, max_records);
             EXCEPTION WHEN serialization_failure THEN
-                seqs := '{}';
+                CONTINUE;
             END;
         END IF;
-        CONTINUE WHEN isempty(seqs);
-        RETURN QUERY SELECT p, r.seq - 1, __SCHEMA__.__PREFIX___kafka_time(r."timestamp"), r.key, r.value, r.headers FROM __SCHEMA__.__PREFIX___kafka_queue_records(source.id, p, seqs) r;
-        max_records := max_records - __SCHEMA__.__PREFIX___kafka_queue_size(seqs);
+        CONTINUE WHEN isempty(next.seqs) IS NOT FALSE;
+        RETURN QUERY SELECT p, r.seq - 1, __SCHEMA__.__PREFIX___kafka_time(r."timestamp"), r.key, r.value, r.headers
+          FROM __SCHEMA__.__PREFIX___kafka_queue_records_between(source.id, p, next.seqs, next.since, next.until) r;
+        max_records := max_records - __SCHEMA__.__PREFIX___kafka_queue_size(next.seqs);
         EXIT WHEN max_records <= 0;
     END LOOP;
 END

@@ -55,9 +55,13 @@ BEGIN
     BEGIN
         EXIT fast_path WHEN (current_setting('transaction_isolation') = 'read committed' AND max_records > 0
             AND visibility_timeout > '0' AND visibility_timeout <= '100 years') IS NOT TRUE;
-        SELECT t.id, t.partition_count, t.kafka_has_segments OR t.kafka_has_aborted AS has_hidden_rows INTO target FROM __SCHEMA__.__PREFIX___topic t
-         WHERE t.topic_name = $2 AND t.kafka_deleted_at IS NULL;
+        SELECT t.id, t.partition_count, t.kafka_has_segments OR t.kafka_has_aborted AS has_hidden_rows,
+               EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_role_restriction) AS has_restrictions
+          INTO target FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = $2 AND t.kafka_deleted_at IS NULL;
         EXIT fast_path WHEN NOT FOUND;
+        IF target.has_restrictions THEN
+            PERFORM __SCHEMA__.__PREFIX___kafka_authorize(consumer_group, topic);
+        END IF;
         "partition" := __SCHEMA__.__PREFIX___kafka_queue_free_partition(consumer_group, target.id, target.partition_count, NULL);
         state := __SCHEMA__.__PREFIX___kafka_queue_fast_state(consumer_group, target.id, target.partition_count, target.has_hidden_rows, "partition");
         EXIT fast_path WHEN state.queue_id IS NULL;
@@ -85,7 +89,8 @@ BEGIN
         END IF;
         max_records := max_records - received;
     END;
-    SELECT t AS topic, ARRAY(SELECT generate_series(0, t.partition_count - 1)) AS partitions, __SCHEMA__.__PREFIX___kafka_queue_has_priorities(t) AS has_priorities,
+    PERFORM __SCHEMA__.__PREFIX___kafka_authorize(consumer_group, topic);
+    SELECT t AS topic, ARRAY(SELECT generate_series(0, t.partition_count - 1)) AS partitions,
            EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = $1 AND q.topic_id = t.id AND q.partition_id = -1) AS is_registered
       INTO source FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = $2 AND t.kafka_deleted_at IS NULL;
     IF (source.is_registered AND max_records > 0 AND visibility_timeout > '0' AND visibility_timeout <= '100 years') IS NOT TRUE THEN
@@ -93,21 +98,18 @@ BEGIN
         PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_interval('visibility_timeout', visibility_timeout, '1 microsecond');
         PERFORM __SCHEMA__.__PREFIX___kafka_queue_register(consumer_group, (source.topic).id);
     END IF;
-    FOR delivery IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_acquire(consumer_group, source.topic, source.has_priorities, source.partitions,
+    FOR delivery IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_acquire(consumer_group, source.topic, source.partitions,
         max_records, 9223372036854775807, visibility_timeout, NULL, NULL, true, false, received = 0)
     LOOP
         RETURN QUERY
         SELECT delivery.receipt_prefix || r.seq, delivery.partition_id, r.seq - 1, r.key, r.value, r.headers, delivery.priority,
                delivery.delivery_count
-          FROM __SCHEMA__.__PREFIX___kafka_queue_records((source.topic).id, delivery.partition_id, delivery.seqs) r;
+          FROM __SCHEMA__.__PREFIX___kafka_queue_records_between((source.topic).id, delivery.partition_id, delivery.seqs, delivery.since, delivery.until) r;
     END LOOP;
 END
 $$;
 
 REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___receive FROM PUBLIC;
-
--- step: functions that only earlier definitions of receive and kafka_share_acquire call
-DROP FUNCTION IF EXISTS __SCHEMA__.__PREFIX___kafka_queue_busy(text, __SCHEMA__.__PREFIX___topic, int[]), __SCHEMA__.__PREFIX___kafka_queue_wait_for_turn(text, text);
 
 -- step: parsing receipts
 -- One row per delivery, in a fixed order so that concurrent calls cannot deadlock. Some drivers send an array as text.
@@ -144,6 +146,7 @@ BEGIN
         queue_id := split_part(prefix, '.', 1);
         delivery_id := split_part(prefix, '.', 2);
         location := ('(' || split_part(prefix, '.', 3) || ',' || split_part(prefix, '.', 4) || ')')::tid;
+        PERFORM __SCHEMA__.__PREFIX___kafka_authorize_queue(queue_id) WHERE EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_role_restriction);
         RETURN NEXT;
     END LOOP;
 END
@@ -193,8 +196,10 @@ BEGIN
         DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_delivery d
          WHERE d.queue_id = queue AND d.id = delivery AND d.seqs = int8multirange(int8range(first, first + cardinality(receipts)));
         EXIT fast_path WHEN NOT FOUND;
-        PERFORM FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r WHERE r.queue_id = queue AND r.delivery_id = delivery;
+        PERFORM FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r WHERE r.queue_id = queue AND r.delivery_id = delivery
+        UNION ALL SELECT FROM __SCHEMA__.__PREFIX___kafka_role_restriction;
         IF FOUND THEN
+            PERFORM __SCHEMA__.__PREFIX___kafka_authorize_queue(queue);
             PERFORM __SCHEMA__.__PREFIX___kafka_queue_delete_receipts(queue, delivery);
         END IF;
         RETURN records;
@@ -211,7 +216,7 @@ $$;
 REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___ack FROM PUBLIC;
 
 -- step: nack
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___nack(receipt anycompatible, delay interval DEFAULT NULL)
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___nack(receipt anycompatible, delay interval DEFAULT NULL, reason text DEFAULT NULL)
 RETURNS int
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
@@ -229,14 +234,59 @@ DECLARE
 BEGIN
     PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_interval('delay', coalesce(delay, '0'), '0');
     FOR parsed IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt) LOOP
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_release(__SCHEMA__.__PREFIX___kafka_queue_settle(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs), parsed.seqs, delay);
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_release(__SCHEMA__.__PREFIX___kafka_queue_settle(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs), parsed.seqs, delay,
+            'failure', left(reason, 10000));
         records := records + __SCHEMA__.__PREFIX___kafka_queue_size(parsed.seqs);
     END LOOP;
     RETURN records;
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___nack FROM PUBLIC;
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___nack(anycompatible, interval, text) FROM PUBLIC;
+
+SELECT __SCHEMA__.__PREFIX___kafka_replace_function('nack', 'anycompatible, interval', 'anycompatible, interval, text');
+
+-- step: removing the nack that had no reason (brief SHARE lock on kafka_queue_waiting, if it exists)
+-- It is kept if an object of the user depends on it.
+DO $$
+BEGIN
+    IF to_regprocedure('__SCHEMA__.__PREFIX___nack_v1(anycompatible, interval)') IS NOT NULL THEN
+        -- Waits for running calls, which would fail if their function disappeared.
+        LOCK TABLE __SCHEMA__.__PREFIX___kafka_queue_waiting IN SHARE MODE;
+        DROP FUNCTION __SCHEMA__.__PREFIX___nack_v1(anycompatible, interval);
+    END IF;
+EXCEPTION WHEN dependent_objects_still_exist THEN
+    NULL;
+END
+$$;
+
+-- step: snooze
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___snooze(receipt anycompatible, delay interval)
+RETURNS int
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+DECLARE
+    parsed  record;
+    records int := 0;
+BEGIN
+    PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_interval('delay', delay, '0');
+    FOR parsed IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt) LOOP
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_release(__SCHEMA__.__PREFIX___kafka_queue_settle(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs), parsed.seqs, delay, 'snooze', NULL);
+        records := records + __SCHEMA__.__PREFIX___kafka_queue_size(parsed.seqs);
+    END LOOP;
+    RETURN records;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___snooze FROM PUBLIC;
 
 -- step: reject
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___reject(receipt anycompatible, reason text DEFAULT NULL)

@@ -26,11 +26,9 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_redrive_records(grp text,
 RETURNS TABLE (queue_id bigint, partition_id int, seq bigint, priority smallint, letter_topic_id bigint, is_in_log boolean)
 LANGUAGE sql STABLE AS $$
     SELECT q.id, q.partition_id, d.seq, d.priority, d.dead_letter_topic_id,
-           d.seq >= coalesce(p.log_start_seq, 1)
-               AND (SELECT count(*) FROM __SCHEMA__.__PREFIX___kafka_queue_rows($2, q.partition_id, int8range(d.seq, d.seq + 1))) > 0
+           (SELECT e.is_in_log FROM __SCHEMA__.__PREFIX___kafka_queue_has_record($2, q.partition_id, d.seq) e)
       FROM __SCHEMA__.__PREFIX___kafka_queue q
       JOIN __SCHEMA__.__PREFIX___kafka_queue_dead d ON d.queue_id = q.id
-      LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition p ON p.topic_id = q.topic_id AND p.partition_id = q.partition_id
      WHERE q.consumer_group = $1 AND q.topic_id = $2 AND ($3 IS NULL OR d.dead_letter_topic_id = $3)
        AND d.dead_at < $4 AND NOT d.is_pending
 $$;
@@ -176,8 +174,9 @@ BEGIN
                        WHERE d.queue_id = (SELECT q.id FROM __SCHEMA__.__PREFIX___kafka_queue q
                                             WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = progress[2]::int)
                          AND d.seq >= progress[3] AND d.dead_at < dead_before AND (letter_topic IS NULL OR d.dead_letter_topic_id = letter_topic)
-                         AND d.seq >= coalesce((SELECT p.log_start_seq FROM __SCHEMA__.__PREFIX___kafka_partition p
-                                                 WHERE p.topic_id = topic AND p.partition_id = progress[2]::int), 1)
+                         AND d.seq >= least(coalesce((SELECT p.log_start_seq FROM __SCHEMA__.__PREFIX___kafka_partition p
+                                                       WHERE p.topic_id = topic AND p.partition_id = progress[2]::int), 1),
+                                            (SELECT min(k.seq) FROM __SCHEMA__.__PREFIX___kafka_queue_retained k WHERE k.topic_id = topic AND k.partition_id = progress[2]::int))
                        ORDER BY d.seq LIMIT least(batch_size, max_records));
         IF seqs = '{}' THEN
             progress := progress[5:];
@@ -229,6 +228,7 @@ BEGIN
             HINT = 'Only share groups and groups of SQL workers have dead records.';
     END IF;
     FOR target IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_redrive_targets($1, $2) LOOP
+        PERFORM __SCHEMA__.__PREFIX___kafka_authorize(target.consumer_group, target.topic_name);
         source_group := target.consumer_group;
         source_topic := target.topic_name;
         requeued := 0;

@@ -28,8 +28,8 @@ BEGIN
     chosen := coalesce($5, __SCHEMA__.__PREFIX___kafka_choose_partition($2, target.partitioner, target.partition_count, this));
     -- Senders never read the outbox tables: under SERIALIZABLE a read conflicts with every other sender's insert.
     -- ON CONFLICT takes no predicate lock.
-    INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id)
-    VALUES (this, target.topic_id, chosen) ON CONFLICT DO NOTHING;
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id, priority)
+    VALUES (this, target.topic_id, chosen, $6) ON CONFLICT DO NOTHING;
     INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox (transaction_id, topic_id, partition_id, key, value, headers, priority, deliver_at)
     VALUES (this, target.topic_id, chosen, $2, $3, target.stored_headers, $6, target.deliver_at);
 END
@@ -61,34 +61,9 @@ BEGIN
 END
 $$;
 
--- Earlier releases had no priority and delay arguments. GRANT without an argument list fails on an overloaded name, so their
--- functions are renamed in this transaction, and the new functions take over their owner and privileges.
-DO $$
-DECLARE
-    replaced record;
-    granted  record;
-BEGIN
-    FOR replaced IN
-        SELECT p.oid::regprocedure AS old, p.proname, p.proowner::regrole AS owner, coalesce(p.proacl, acldefault('f', p.proowner)) AS acl,
-               format('__SCHEMA__.__PREFIX___%s(text, text, %s, jsonb, int, int, interval)', f.name, f.type)::regprocedure AS new
-          FROM (VALUES ('send', 'bytea'), ('send_text', 'text'), ('send_json', 'jsonb')) f(name, type)
-          JOIN pg_proc p ON p.oid = to_regprocedure(format('__SCHEMA__.__PREFIX___%s(text, text, %s, jsonb, int)', f.name, f.type))
-    LOOP
-        EXECUTE format('ALTER FUNCTION %s OWNER TO %s', replaced.new, replaced.owner);
-        FOR granted IN SELECT a.grantee FROM pg_proc p, aclexplode(coalesce(p.proacl, acldefault('f', p.proowner))) a
-                        WHERE p.oid = replaced.new LOOP
-            EXECUTE format('REVOKE ALL ON FUNCTION %s FROM %s', replaced.new,
-                CASE granted.grantee WHEN 0 THEN 'PUBLIC' ELSE granted.grantee::regrole::text END);
-        END LOOP;
-        FOR granted IN SELECT * FROM aclexplode(replaced.acl) LOOP
-            EXECUTE format('GRANT EXECUTE ON FUNCTION %s TO %s %s', replaced.new,
-                CASE granted.grantee WHEN 0 THEN 'PUBLIC' ELSE granted.grantee::regrole::text END,
-                CASE WHEN granted.is_grantable THEN 'WITH GRANT OPTION' END);
-        END LOOP;
-        EXECUTE format('ALTER FUNCTION %s RENAME TO %I', replaced.old, replaced.proname || '_v1');
-    END LOOP;
-END
-$$;
+-- Earlier releases had no priority and delay arguments.
+SELECT __SCHEMA__.__PREFIX___kafka_replace_function(f.name, format('text, text, %s, jsonb, int', f.type), format('text, text, %s, jsonb, int, int, interval', f.type))
+  FROM (VALUES ('send', 'bytea'), ('send_text', 'text'), ('send_json', 'jsonb')) f(name, type);
 
 -- step: removing the replaced functions (brief SHARE lock on kafka_outbox_commit, if there are any)
 -- A function that a view or another object depends on is kept. It then calls its successor with the caller's privileges, so
@@ -155,8 +130,8 @@ BEGIN
           FROM (SELECT unnest($2) AS key, unnest($3) AS value) r
         RETURNING o.partition_id
     )
-    INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id)
-    SELECT this, target.topic_id, s.partition_id FROM sent s GROUP BY s.partition_id ON CONFLICT DO NOTHING;
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id, priority)
+    SELECT this, target.topic_id, s.partition_id, $6 FROM sent s GROUP BY s.partition_id ON CONFLICT DO NOTHING;
     RETURN records;
 END
 $$;

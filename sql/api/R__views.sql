@@ -85,7 +85,7 @@ DECLARE
 BEGIN
     FOR granted IN
         SELECT v.name, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END AS grantee
-          FROM (VALUES ('lag', 'consumer_offset'), ('position', 'kafka_queue'), ('range', 'kafka_queue')) v(name, source)
+          FROM (VALUES ('lag', 'consumer_offset'), ('position', 'kafka_queue'), ('range', 'kafka_queue'), ('depth', 'kafka_queue')) v(name, source)
           JOIN pg_class c ON c.oid = ('__SCHEMA__.__PREFIX___' || v.source)::regclass
          CROSS JOIN LATERAL aclexplode(coalesce(c.relacl, acldefault('r', c.relowner))) a
          WHERE a.privilege_type = 'SELECT'

@@ -11,3 +11,33 @@ AS $$
     SELECT ('x' || encode(substr(sha256(convert_to(topic_id || ':' || partition_id, 'UTF8')), 1, 8), 'hex'))::bit(64)::bigint
            & ((1::bigint << 62) - 1)
 $$;
+
+-- step: replacing a public function by one with more parameters
+-- GRANT without an argument list fails on an overloaded name. If the old function exists, it therefore gets the suffix _v1, and the
+-- new one takes over its owner and privileges. Migrations call this in the transaction that creates the new function.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_replace_function(name text, old_types text, new_types text)
+RETURNS void
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    new      CONSTANT regprocedure := format('__SCHEMA__.__PREFIX___%s(%s)', name, new_types);
+    replaced record;
+    granted  record;
+BEGIN
+    SELECT p.oid::regprocedure AS old, p.proname, p.proowner::regrole AS owner, coalesce(p.proacl, acldefault('f', p.proowner)) AS acl INTO replaced
+      FROM pg_proc p WHERE p.oid = to_regprocedure(format('__SCHEMA__.__PREFIX___%s(%s)', name, old_types));
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+    EXECUTE format('ALTER FUNCTION %s OWNER TO %s', new, replaced.owner);
+    FOR granted IN SELECT a.grantee FROM pg_proc p, aclexplode(coalesce(p.proacl, acldefault('f', p.proowner))) a WHERE p.oid = new LOOP
+        EXECUTE format('REVOKE ALL ON FUNCTION %s FROM %s', new, CASE granted.grantee WHEN 0 THEN 'PUBLIC' ELSE granted.grantee::regrole::text END);
+    END LOOP;
+    FOR granted IN SELECT * FROM aclexplode(replaced.acl) LOOP
+        EXECUTE format('GRANT EXECUTE ON FUNCTION %s TO %s %s', new, CASE granted.grantee WHEN 0 THEN 'PUBLIC' ELSE granted.grantee::regrole::text END,
+            CASE WHEN granted.is_grantable THEN 'WITH GRANT OPTION' END);
+    END LOOP;
+    EXECUTE format('ALTER FUNCTION %s RENAME TO %I', replaced.old, replaced.proname || '_v1');
+END
+$$;

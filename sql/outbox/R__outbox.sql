@@ -49,9 +49,10 @@ BEGIN
         DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox o WHERE o.ctid = ANY (ARRAY(SELECT n.location FROM next n)) RETURNING 1
     ), appended AS (
         INSERT INTO __SCHEMA__.__PREFIX___message
-            (topic_id, partition_id, enqueue_seq, priority, kafka_deliver_at, routing_key, kafka_key, payload, headers, kafka_flags,
-             kafka_max_timestamp)
-        SELECT n.topic_id, n.partition_id, $3 + n.number - 1, coalesce(n.priority, {DEFAULT_PRIORITY}), n.deliver_at,
+            (id, topic_id, partition_id, enqueue_seq, priority, kafka_deliver_at, routing_key, kafka_key, payload, headers, kafka_flags,
+             kafka_max_timestamp) OVERRIDING SYSTEM VALUE
+        -- A job keeps its ID. The sequence still advances, because gateways detect inserts by it (storage.md D11).
+        SELECT (ARRAY[nextval('__SCHEMA__.__PREFIX___message_id_seq'), n.job_id])[1 + num_nonnulls(n.job_id)], n.topic_id, n.partition_id, $3 + n.number - 1, coalesce(n.priority, {DEFAULT_PRIORITY}), n.deliver_at,
                coalesce(n.text_key, E'\\x' || encode(n.binary_key, 'hex'), ''), CASE WHEN n.text_key IS NULL THEN n.binary_key END,
                coalesce(n.value, ''), n.headers,
                nullif(CASE WHEN n.text_key IS NOT NULL THEN 0 WHEN n.binary_key IS NULL THEN {FLAG_NULL_KEY} ELSE {FLAG_BINARY_KEY} END
@@ -106,6 +107,60 @@ BEGIN
 END
 $$;
 
+-- step: moving urgent transactions to the front of a partition
+-- Only if more than max_records are waiting. A transaction moves if all of its records for the partition are more urgent than the first
+-- record beyond that limit, and it would pass no record that has one of its keys.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_prioritize_outbox(topic bigint, partition int, max_records int)
+RETURNS void
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+SET enable_bitmapscan = off
+AS $$
+DECLARE
+    bulk_priority int;
+    urgent        xid8[];
+    held_back     xid8[];
+    first         bigint;
+BEGIN
+    SELECT coalesce(o.priority, {DEFAULT_PRIORITY}) INTO bulk_priority
+      FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c WHERE c.topic_id = topic AND c.partition_id = partition AND c."position" IS NOT NULL
+             ORDER BY c."position" OFFSET 0) c
+     CROSS JOIN LATERAL (SELECT o.priority FROM __SCHEMA__.__PREFIX___kafka_outbox o
+                          WHERE o.transaction_id = c.transaction_id AND o.topic_id = topic AND o.partition_id = partition ORDER BY o.id OFFSET 0) o
+    OFFSET max_records LIMIT 1;
+    urgent := ARRAY(
+        SELECT c.transaction_id FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c
+         WHERE c.topic_id = topic AND c.partition_id = partition AND c."position" IS NOT NULL
+           AND CASE WHEN coalesce(c.priority, {DEFAULT_PRIORITY}) < bulk_priority THEN NOT EXISTS (
+               SELECT FROM __SCHEMA__.__PREFIX___kafka_outbox o WHERE o.transaction_id = c.transaction_id AND o.topic_id = topic AND o.partition_id = partition
+                  AND coalesce(o.priority, {DEFAULT_PRIORITY}) >= bulk_priority OFFSET 0) END
+         ORDER BY c."position" LIMIT 1000);
+    WHILE urgent <> '{}' LOOP
+        WITH keyed AS NOT MATERIALIZED (
+            SELECT c.transaction_id, c."position", o.key FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c CROSS JOIN LATERAL (
+                   SELECT coalesce(convert_to(o.key, 'UTF8'), o.binary_key) AS key FROM __SCHEMA__.__PREFIX___kafka_outbox o
+                    WHERE o.transaction_id = c.transaction_id AND o.topic_id = topic AND o.partition_id = partition OFFSET 0) o
+             WHERE c.topic_id = topic AND c.partition_id = partition AND c."position" IS NOT NULL AND o.key IS NOT NULL
+        ), own AS MATERIALIZED (
+            SELECT * FROM keyed k WHERE k.transaction_id = ANY (urgent)
+        ), others AS MATERIALIZED (
+            -- IS TRUE makes this a hash lookup instead of a join.
+            SELECT k.key, min(k."position") AS "position" FROM keyed k
+             WHERE k."position" < (SELECT max(u."position") FROM own u) AND k.transaction_id <> ALL (urgent) AND (k.key IN (SELECT u.key FROM own u)) IS TRUE
+             GROUP BY k.key
+        )
+        SELECT array_agg(DISTINCT u.transaction_id) INTO held_back FROM own u JOIN others o ON o.key = u.key AND o."position" < u."position";
+        EXIT WHEN held_back IS NULL;
+        urgent := ARRAY(SELECT u FROM unnest(urgent) u WHERE u <> ALL (held_back));
+    END LOOP;
+    SELECT min(c."position") - cardinality(urgent) - 1 INTO first FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c
+     WHERE c.topic_id = topic AND c.partition_id = partition AND c."position" IS NOT NULL;
+    FOR i IN 1 .. cardinality(urgent) LOOP
+        UPDATE __SCHEMA__.__PREFIX___kafka_outbox_commit c SET "position" = first + i WHERE c.transaction_id = urgent[i] AND c.topic_id = topic AND c.partition_id = partition;
+    END LOOP;
+END
+$$;
+
 -- step: what was committed is appended
 -- About max_records at most; returns the partitions that have got some. Partitions whose lock somebody has wait for the next
 -- call, and all of them while another gateway is at it. What was sent to a topic that is deleted now is gone.
@@ -135,10 +190,12 @@ BEGIN
     END IF;
     PERFORM __SCHEMA__.__PREFIX___kafka_order_outbox(max_records);
     SELECT array_agg(k.topic_id) AS topic_ids, array_agg(k.partition_id) AS partition_ids,
-           array_agg(__SCHEMA__.__PREFIX___kafka_lock_key(k.topic_id, k.partition_id)) AS lock_keys, count(*) AS count
+           array_agg(__SCHEMA__.__PREFIX___kafka_lock_key(k.topic_id, k.partition_id)) AS lock_keys, count(*) AS count,
+           array_agg(__SCHEMA__.__PREFIX___kafka_lock_key(k.topic_id, k.partition_id)) FILTER (WHERE k.has_priorities) AS prioritized
       INTO waiting
-      FROM (SELECT DISTINCT c.topic_id, c.partition_id FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c
-             WHERE c."position" IS NOT NULL ORDER BY 1, 2) k;
+      FROM (SELECT c.topic_id, c.partition_id,
+                   min(coalesce(c.priority, {DEFAULT_PRIORITY})) < max(coalesce(c.priority, {DEFAULT_PRIORITY})) AS has_priorities
+              FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c WHERE c."position" IS NOT NULL GROUP BY 1, 2 ORDER BY 1, 2) k;
     IF waiting.count = 0 THEN
         RETURN;
     END IF;
@@ -155,6 +212,9 @@ BEGIN
                AND o.transaction_id = c.transaction_id AND o.topic_id = c.topic_id AND o.partition_id = c.partition_id;
             RAISE WARNING 'discarded the records sent to partition % of the deleted topic with ID %', part.partition_id, part.topic_id;
         ELSE
+            IF __SCHEMA__.__PREFIX___kafka_lock_key(part.topic_id, part.partition_id) = ANY (waiting.prioritized) THEN
+                PERFORM __SCHEMA__.__PREFIX___kafka_prioritize_outbox(part.topic_id, part.partition_id, (max_records / waiting.count + 1)::int);
+            END IF;
             -- After a refusal one at a time, up to the one that is refused.
             FOREACH most IN ARRAY ARRAY[max_records / waiting.count + 1, 1] LOOP
                 BEGIN

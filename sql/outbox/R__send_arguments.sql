@@ -109,6 +109,7 @@ DECLARE
     record_bytes bigint;
     max_bytes    bigint;
 BEGIN
+    PERFORM __SCHEMA__.__PREFIX___kafka_authorize(NULL, topic);
     SELECT t.id, t.partition_count, __SCHEMA__.__PREFIX___kafka_topic_defaults() || coalesce(t.kafka_config, '{}')
       INTO topic_id, partition_count, config
       FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = $1 AND t.kafka_deleted_at IS NULL;

@@ -80,21 +80,39 @@ BEGIN
 END
 $$;
 
+-- step: the partitions that may have ready records of other priorities than 5
+-- Bit p of lanes stands for priority p. token and since are those of kafka_queue_horizon.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_priorities(grp text, topic bigint, partition_count int, token bigint, since timestamptz, until timestamptz)
+RETURNS TABLE (partition_id int, lanes int)
+LANGUAGE sql STABLE AS $$
+    SELECT p.partition_id, ready.lanes
+      FROM (SELECT p.partition_id, array_agg(p.priority) AS priorities, array_agg(p.last_seq) AS last_seqs
+              FROM __SCHEMA__.__PREFIX___kafka_queue_last_of_priorities($2, 0, $3 - 1, $4, $5, $6) p GROUP BY p.partition_id) p
+     CROSS JOIN LATERAL (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_cursors($1, $2, p.partition_id) OFFSET 0) c
+     CROSS JOIN LATERAL (
+           SELECT bit_or(1 << l.priority) AS lanes FROM unnest(p.priorities, p.last_seqs) l(priority, last_seq)
+            WHERE l.last_seq > c.cursors[l.priority + 1]
+               OR (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_due(c.queue_id, l.priority, (SELECT clock_timestamp())) w LIMIT 1) IS NOT NULL) ready
+     WHERE ready.lanes IS NOT NULL
+$$;
+
 -- step: acquiring by priority
--- The virtual times are read from the partition with the latest delivery, and saved in the one that this call used last.
+-- pending has the result of kafka_queue_priorities for each partition. Whether it has records of priority 5 is found out when they are
+-- needed. The virtual times are read from the partition with the latest delivery, and saved in the one that this call used last.
+-- The last row has no partition, and has what remains of the limits.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_acquire_by_priority(
-    grp text, topic __SCHEMA__.__PREFIX___topic, partitions int[], max_records int, max_bytes bigint, lock_time interval, member text, max_locks int,
-    is_read_committed boolean, whole_batches boolean)
-RETURNS TABLE (partition_id int, receipt_prefix text, seqs int8multirange, priority int, delivery_count int)
+    grp text, topic __SCHEMA__.__PREFIX___topic, partitions int[], pending int[], max_records int, max_bytes bigint, lock_time interval, member text, max_locks int,
+    is_read_committed boolean, whole_batches boolean, is_ordered boolean, is_first boolean, deadline timestamptz)
+RETURNS TABLE (partition_id int, receipt_prefix text, seqs int8multirange, priority int, delivery_count int, since timestamptz, until timestamptz,
+    remaining_records int, remaining_bytes bigint)
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
     bands      CONSTANT record := __SCHEMA__.__PREFIX___kafka_queue_bands(topic);
     band_count CONSTANT int := cardinality(bands.masks);
-    seen       record;
     lanes      int[];
-    start_seqs bigint[];
+    seen       record;
     end_seqs   bigint[];
-    latest     bigint;
+    layouts    __SCHEMA__.__PREFIX___kafka_queue_layout[];
     times      float8[];
     is_active  boolean[];
     band_order int[];
@@ -103,20 +121,15 @@ DECLARE
     wanted     int;
     records    int;
     bytes      bigint;
+    is_final   boolean;
     last_used  int;
     state      __SCHEMA__.__PREFIX___kafka_queue_state;
 BEGIN
-    FOR i IN 1 .. cardinality(partitions) LOOP
-        seen := __SCHEMA__.__PREFIX___kafka_queue_peek(grp, topic.id, partitions[i], true, true);
-        lanes[i] := seen.lanes;
-        start_seqs[i] := seen.start_seq;
-        end_seqs[i] := seen.end_seq;
-        IF cardinality(seen.band_times) = band_count AND seen.last_delivery > coalesce(latest, 0) THEN
-            latest := seen.last_delivery;
-            times := seen.band_times;
-        END IF;
-    END LOOP;
+    SELECT s.band_times INTO times FROM __SCHEMA__.__PREFIX___kafka_queue q, __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s
+     WHERE q.consumer_group = grp AND q.topic_id = topic.id AND q.partition_id + 0 = ANY (partitions) AND cardinality(s.band_times) = band_count
+     ORDER BY s.last_delivery DESC LIMIT 1;
     times := coalesce(times, array_fill(0::float8, ARRAY[band_count]));
+    lanes := ARRAY(SELECT coalesce(pending[p + 1], 0) | 32 FROM unnest(partitions) p);
     -- A share consumer's lock or byte limit can end the call early, so the band that is furthest behind goes first.
     band_order := ARRAY(SELECT b FROM generate_series(1, band_count) b ORDER BY CASE WHEN member IS NOT NULL THEN times[b] END, b);
     LOOP
@@ -131,20 +144,32 @@ BEGIN
                     EXIT WHEN wanted <= 0 OR max_bytes <= 0;
                     CONTINUE WHEN lanes[i] & (1 << lane) = 0;
                     partition_id := partitions[i];
-                    FOR receipt_prefix, seqs, records, bytes, priority, delivery_count IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_take(
-                        grp, topic.id, partitions[i], lane, start_seqs[i], end_seqs[i], wanted, max_bytes, lock_time, member, max_locks,
-                        is_read_committed, whole_batches, false)
+                    IF end_seqs[i] IS NULL THEN
+                        seen := __SCHEMA__.__PREFIX___kafka_queue_peek(grp, topic.id, partition_id, 0, true);
+                        lanes[i] := coalesce(lanes[i] & ~32 | seen.lanes, 0);
+                        end_seqs[i] := seen.end_seq;
+                        layouts[i] := seen.layout;
+                        CONTINUE WHEN lanes[i] & (1 << lane) = 0;
+                    END IF;
+                    FOR receipt_prefix, seqs, records, bytes, priority, delivery_count, since, until, is_final IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_take(
+                        grp, layouts[i], lane, end_seqs[i], wanted, max_bytes, lock_time, member, max_locks, is_read_committed, whole_batches,
+                        is_ordered, is_first, deadline, false)
                     LOOP
-                        RETURN NEXT;
-                        IF receipt_prefix IS NULL THEN
+                        IF records IS NULL THEN
+                            RETURN NEXT;
                             lanes[i] := 0;
-                        ELSE
+                        ELSIF records > 0 THEN
+                            RETURN NEXT;
                             wanted := wanted - records;
                             quotas[band] := quotas[band] - records;
                             max_records := max_records - records;
                             max_bytes := max_bytes - bytes;
                             times[band] := times[band] + records / bands.weights[band];
                             last_used := partition_id;
+                            is_first := false;
+                        END IF;
+                        IF is_final THEN
+                            max_records := 0;
                         END IF;
                     END LOOP;
                     IF wanted > 0 THEN
@@ -157,7 +182,7 @@ BEGIN
     IF last_used IS NOT NULL THEN
         IF member IS NOT NULL AND max_records > 0 THEN
             -- A band that such a limit has stopped is still active.
-            SELECT ARRAY[bit_or(s.lanes)] INTO lanes FROM unnest(partitions) p, __SCHEMA__.__PREFIX___kafka_queue_peek(grp, topic.id, p, true, true) s;
+            SELECT ARRAY[bit_or(s.lanes)] INTO lanes FROM unnest(partitions) p, __SCHEMA__.__PREFIX___kafka_queue_peek(grp, topic.id, p, coalesce(pending[p + 1], 0), true) s;
             is_active := ARRAY(SELECT mask & lanes[1] > 0 FROM unnest(bands.masks) mask);
         END IF;
         -- Time restarts at the active band that is furthest behind, so an idle band saves up no credit.
@@ -168,65 +193,129 @@ BEGIN
               FROM unnest(times) t);
         PERFORM __SCHEMA__.__PREFIX___kafka_queue_save(state);
     END IF;
+    partition_id := NULL;
+    remaining_records := max_records;
+    remaining_bytes := max_bytes;
+    RETURN NEXT;
+END
+$$;
+
+-- step: the number of records that a group has in flight
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_in_flight(grp text)
+RETURNS bigint
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    RETURN (SELECT coalesce(sum(__SCHEMA__.__PREFIX___kafka_queue_size(u.seqs - __SCHEMA__.__PREFIX___kafka_queue_expired(d, clock_timestamp()))), 0)
+              FROM __SCHEMA__.__PREFIX___kafka_queue q, __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s, __SCHEMA__.__PREFIX___kafka_queue_deliveries(q.id, s.deliveries) d, __SCHEMA__.__PREFIX___kafka_queue_unsettled(d) u
+             WHERE q.consumer_group = grp);
+END
+$$;
+
+-- step: recording an acquisition of a group that limits its records in flight
+-- Returns false if another acquisition has done so since the transaction's snapshot, which then misses records in flight.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_record_acquisition(grp text)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE AS $$
+BEGIN
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_publication (queue_id, published_seq)
+    SELECT q.id, 0 FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = grp AND q.partition_id = -1
+    ON CONFLICT (queue_id) DO UPDATE SET published_seq = 0;
+    RETURN true;
+EXCEPTION WHEN serialization_failure THEN
+    RETURN false;
 END
 $$;
 
 -- step: acquiring records
--- Returns one row per delivery. A NULL member stands for a SQL worker. may_wait must be false if the caller already has records:
--- it then holds a queue's lock, and two such callers would wait for each other.
-DROP FUNCTION IF EXISTS __SCHEMA__.__PREFIX___kafka_queue_acquire(text, __SCHEMA__.__PREFIX___topic, boolean, int[], int, bigint, interval, text, int, boolean, boolean);
-
+-- Returns one row per delivery. A NULL member stands for a SQL worker. is_first must be false if the caller already has records: it
+-- then holds a queue's lock, and must not wait for another.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_acquire(
-    grp text, topic __SCHEMA__.__PREFIX___topic, has_priorities boolean, partitions int[], max_records int, max_bytes bigint, lock_time interval,
-    member text, max_locks int, is_read_committed boolean, whole_batches boolean, may_wait boolean DEFAULT true)
-RETURNS TABLE (partition_id int, receipt_prefix text, seqs int8multirange, priority int, delivery_count int)
+    grp text, topic __SCHEMA__.__PREFIX___topic, partitions int[], max_records int, max_bytes bigint, lock_time interval, member text, max_locks int,
+    is_read_committed boolean, whole_batches boolean, is_first boolean)
+RETURNS TABLE (partition_id int, receipt_prefix text, seqs int8multirange, priority int, delivery_count int, since timestamptz, until timestamptz)
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
-    stops_at_open CONSTANT boolean := is_read_committed OR lower(topic.kafka_config->>'pgqueue.scheduling.headers') = 'true' IS TRUE;
+    rules         CONSTANT record := __SCHEMA__.__PREFIX___kafka_queue_rules(grp, topic.topic_name);
+    stops_at_open CONSTANT boolean := is_read_committed OR rules.is_ordered OR lower(topic.kafka_config->>'pgqueue.scheduling.headers') = 'true' IS TRUE;
+    deadline      CONSTANT timestamptz := __SCHEMA__.__PREFIX___kafka_queue_deadline();
+    group_lock    bigint;
+    horizon       record;
+    pending       int[];
     seen          record;
     records       int;
     bytes         bigint;
+    is_final      boolean;
     locked        int[];
-    has_records   boolean := false;
 BEGIN
+    IF rules.is_paused THEN
+        RETURN;
+    ELSIF rules.max_in_flight IS NOT NULL THEN
+        group_lock := __SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, 0, 2);
+        IF NOT (pg_try_advisory_xact_lock(group_lock) OR is_first AND __SCHEMA__.__PREFIX___kafka_wait_for_lock(group_lock))
+            OR current_setting('transaction_isolation') <> 'read committed' AND NOT __SCHEMA__.__PREFIX___kafka_queue_record_acquisition(grp) THEN
+            RETURN;
+        END IF;
+        max_records := least(max_records, rules.max_in_flight - __SCHEMA__.__PREFIX___kafka_queue_in_flight(grp));
+        whole_batches := false;
+        IF max_records <= 0 THEN
+            RETURN;
+        END IF;
+    END IF;
+    is_read_committed := is_read_committed OR rules.is_ordered;
+    horizon := __SCHEMA__.__PREFIX___kafka_queue_horizon(topic.id);
+    FOR partition_id, records IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_priorities(grp, topic.id, topic.partition_count, horizon.token, horizon.since, 'infinity') LOOP
+        IF partition_id = ANY (partitions) THEN
+            pending[partition_id + 1] := records;
+        END IF;
+    END LOOP;
     partitions := __SCHEMA__.__PREFIX___kafka_queue_rotate(partitions);
     FOR pass IN 1 .. 2 LOOP
-        IF has_priorities THEN
-            FOR partition_id, receipt_prefix, seqs, priority, delivery_count IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_acquire_by_priority(
-                grp, topic, partitions, max_records, max_bytes, lock_time, member, max_locks, is_read_committed, whole_batches)
+        IF pending IS NOT NULL THEN
+            FOR partition_id, receipt_prefix, seqs, priority, delivery_count, since, until, max_records, max_bytes IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_acquire_by_priority(
+                grp, topic, partitions, pending, max_records, max_bytes, lock_time, member, max_locks, is_read_committed, whole_batches,
+                rules.is_ordered, is_first, deadline)
             LOOP
+                EXIT WHEN partition_id IS NULL;
                 IF receipt_prefix IS NULL THEN
                     locked := locked || partition_id;
                 ELSE
-                    has_records := true;
+                    is_first := false;
                     RETURN NEXT;
                 END IF;
             END LOOP;
-        ELSE
+        END IF;
+        -- Freeing keys can make records of any priority ready.
+        IF pending IS NULL OR rules.is_ordered AND max_records > 0 AND max_bytes > 0 THEN
             FOREACH partition_id IN ARRAY partitions LOOP
-                seen := __SCHEMA__.__PREFIX___kafka_queue_peek(grp, topic.id, partition_id, false, stops_at_open);
-                CONTINUE WHEN seen.lanes = 0;
-                FOR receipt_prefix, seqs, records, bytes, priority, delivery_count IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_take(
-                    grp, topic.id, partition_id, NULL, seen.start_seq, seen.end_seq, max_records, max_bytes, lock_time, member, max_locks,
-                    is_read_committed, whole_batches, false)
+                seen := __SCHEMA__.__PREFIX___kafka_queue_peek(grp, topic.id, partition_id, NULL::int, stops_at_open);
+                CONTINUE WHEN seen.lanes > 0 IS NOT TRUE;
+                FOR receipt_prefix, seqs, records, bytes, priority, delivery_count, since, until, is_final IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_take(
+                    grp, seen.layout, NULL, seen.end_seq, max_records, max_bytes, lock_time, member, max_locks, is_read_committed, whole_batches,
+                    rules.is_ordered, is_first, deadline, false)
                 LOOP
-                    IF receipt_prefix IS NULL THEN
+                    IF records IS NULL THEN
                         locked := locked || partition_id;
-                    ELSE
-                        has_records := true;
+                    ELSIF records > 0 THEN
+                        is_first := false;
                         max_records := max_records - records;
                         max_bytes := max_bytes - bytes;
                         RETURN NEXT;
+                    END IF;
+                    IF is_final THEN
+                        max_records := 0;
                     END IF;
                 END LOOP;
                 EXIT WHEN max_records <= 0 OR max_bytes <= 0;
             END LOOP;
         END IF;
-        EXIT WHEN has_records OR locked IS NULL OR pass = 2 OR NOT may_wait;
+        EXIT WHEN NOT is_first OR locked IS NULL OR pass = 2 OR max_records <= 0;
         -- The holder is usually about to commit. An empty result would send the caller to sleep although records are ready.
         PERFORM __SCHEMA__.__PREFIX___kafka_wait_for_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic.id, locked[1]));
-        partitions := locked;
+        partitions := ARRAY(SELECT p FROM unnest(partitions) p WHERE p = ANY (locked));
     END LOOP;
+    IF group_lock IS NOT NULL AND NOT is_first THEN
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_record_acquisition(grp);
+    END IF;
 END
 $$;
 
@@ -244,10 +333,16 @@ SET enable_incremental_sort = off
 SET jit = off
 AS $$
 DECLARE
-    source record;
+    topic   CONSTANT __SCHEMA__.__PREFIX___topic := (SELECT t FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = $2);
+    rules   CONSTANT record := __SCHEMA__.__PREFIX___kafka_queue_rules(grp, topic.topic_name);
+    horizon CONSTANT record := __SCHEMA__.__PREFIX___kafka_queue_horizon(topic_id);
 BEGIN
-    SELECT t.partition_count, __SCHEMA__.__PREFIX___kafka_queue_has_priorities(t) AS has_priorities INTO source FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = $2;
-    RETURN EXISTS (SELECT FROM generate_series(0, source.partition_count - 1) p, __SCHEMA__.__PREFIX___kafka_queue_peek(grp, $2, p, source.has_priorities, true) seen
+    IF rules.is_paused OR (CASE WHEN rules.max_in_flight > 0 THEN __SCHEMA__.__PREFIX___kafka_queue_in_flight(grp) >= rules.max_in_flight END) THEN
+        RETURN false;
+    END IF;
+    RETURN EXISTS (SELECT FROM generate_series(0, topic.partition_count - 1) p, __SCHEMA__.__PREFIX___kafka_queue_peek(grp, $2, p, NULL::int, true) seen WHERE seen.lanes > 0)
+        OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_priorities(grp, $2, topic.partition_count, horizon.token, horizon.since, 'infinity') p,
+                               __SCHEMA__.__PREFIX___kafka_queue_peek(grp, $2, p.partition_id, p.lanes, true) seen
                     WHERE seen.lanes > 0);
 END
 $$;

@@ -61,6 +61,7 @@ DECLARE
     copied   record;
     target   bigint;
     pending  int8multirange := '{}';
+    since    timestamptz;
 BEGIN
     SELECT * INTO queue FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = delivery.queue_id;
     IF NOT FOUND THEN
@@ -69,12 +70,13 @@ BEGIN
     settings := __SCHEMA__.__PREFIX___kafka_queue_settings(queue.consumer_group);
     target := __SCHEMA__.__PREFIX___kafka_queue_dead_letter_topic(queue, settings.dead_letter_topic, settings.dead_letter_prefix);
     IF target IS NOT NULL AND settings.copies_records THEN
+        since := __SCHEMA__.__PREFIX___kafka_queue_since((__SCHEMA__.__PREFIX___kafka_queue_log(queue.topic_id, queue.partition_id, false)).layout, lower(seqs), 5);
         SELECT coalesce(range_agg(r * int8range(m.seq + 1 - m.batch_records, m.seq + 1)), '{}') INTO pending
-          FROM unnest(seqs) r, __SCHEMA__.__PREFIX___kafka_queue_rows(queue.topic_id, queue.partition_id, r) m
+          FROM unnest(seqs) r, __SCHEMA__.__PREFIX___kafka_queue_rows_between(queue.topic_id, queue.partition_id, r, since, 'infinity') m
          WHERE CASE WHEN m.flags & {FLAG_BATCH} <> 0 THEN get_byte(substr(m.payload, 23, 1), 0) & 7 > 0 END;
         -- A damaged record must not make the expiry fail, which would stop the queue.
         SELECT pending + coalesce(range_agg(int8range(m.seq, m.seq + 1)), '{}') INTO pending
-          FROM unnest(seqs) r, __SCHEMA__.__PREFIX___kafka_queue_rows(queue.topic_id, queue.partition_id, r) m
+          FROM unnest(seqs) r, __SCHEMA__.__PREFIX___kafka_queue_rows_between(queue.topic_id, queue.partition_id, r, since, 'infinity') m
          WHERE CASE WHEN m.flags & {FLAG_NULL_VALUE|FLAG_BATCH} = 0 AND m.compression <> {COMPRESSION_NONE} THEN m.compression <> {COMPRESSION_SNAPPY} OR __SCHEMA__.__PREFIX___kafka_snappy_decompress(m.payload) IS NULL END;
     END IF;
     dead := ROW(queue.id, NULL, clock_timestamp(), target, delivery.delivery_count, delivery.priority, false, reason);
@@ -88,7 +90,7 @@ BEGIN
     END IF;
     seqs := seqs - pending;
     IF settings.copies_records THEN
-        FOR copied IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_records(queue.topic_id, queue.partition_id, seqs) LOOP
+        FOR copied IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_records_between(queue.topic_id, queue.partition_id, seqs, since, 'infinity') LOOP
             dead.seq := copied.seq;
             seqs := seqs - int8multirange(int8range(dead.seq, dead.seq + 1));
             PERFORM __SCHEMA__.__PREFIX___kafka_queue_send_dead_letter(dead, copied.key, copied.value, copied.headers);

@@ -1,7 +1,7 @@
 -- The fast path of receive and kafka_share_acquire (queues.md section 3).
 --
--- It applies if the topic has no priorities and the queue has nothing to do but advance its cursor: no record is waiting or
--- expired, and the general path ran within the last second. Most of its cost is the start-up of plan nodes, so it uses small
+-- It applies if the queue has nothing to do but advance its cursor through recent records of priority 5: no other record is ready
+-- or expired, and the general path ran within the last second. Most of its cost is the start-up of plan nodes, so it uses small
 -- statements without joins, and expressions that PL/pgSQL evaluates without a plan.
 
 -- step: choosing a partition that no other transaction has locked
@@ -36,36 +36,38 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_fast_state(grp text
     OUT locked_records int)
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
-    -- The general path found no priorities, so only the newest time partition is searched for one.
-    since       CONSTANT timestamptz := statement_timestamp() - interval '10 minutes';
     listed      bigint[];
     delivery_id bigint;
     until       timestamptz;
     records     int;
 BEGIN
-    SELECT q.id, s.ctid, s.version, s.last_delivery, s.deliveries,
-           greatest(s.cursors[6], (SELECT k.log_start_seq - 1 FROM __SCHEMA__.__PREFIX___kafka_partition k WHERE k.topic_id = topic AND k.partition_id = partition))
+    SELECT q.id, s.ctid, s.version, s.last_delivery, s.deliveries, s.cursors[6]
       INTO queue_id, location, version, last_delivery, listed, after_seq
       FROM __SCHEMA__.__PREFIX___kafka_queue q, LATERAL (
            SELECT s.ctid, s.version, s.last_delivery, s.deliveries, s.cursors,
                   NOT s.is_handed_over AND s.band_times IS NULL AND s.published_at > clock_timestamp() - interval '1 second' AS is_recent
              FROM __SCHEMA__.__PREFIX___kafka_queue_state s WHERE s.queue_id = q.id ORDER BY s.generation DESC LIMIT 1) s
      WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = partition AND s.is_recent
-       AND (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = q.id ORDER BY w.first_seq DESC LIMIT 1) IS NULL;
+       AND s.cursors[6] + 1 < (SELECT k.log_start_seq FROM __SCHEMA__.__PREFIX___kafka_partition k WHERE k.topic_id = topic AND k.partition_id = partition) IS NOT TRUE
+       AND (SELECT w.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = q.id AND w.priority = 5::smallint ORDER BY w.due_at LIMIT 1) <= clock_timestamp() IS NOT TRUE
+       AND (SELECT c.configs ?| '{pgqueue.order,pgqueue.paused.topics,pgqueue.max.in.flight}' FROM __SCHEMA__.__PREFIX___kafka_config c
+             WHERE c.resource_type = 'group' AND c.resource_name = grp) IS NOT TRUE;
     IF NOT FOUND OR cardinality(listed) >= 64 THEN
         queue_id := NULL;
         RETURN;
     END IF;
-    IF has_hidden_rows OR NOT __SCHEMA__.__PREFIX___kafka_has_lean_dequeue_index('__SCHEMA__.__PREFIX___message') THEN
-        PERFORM WHERE __SCHEMA__.__PREFIX___kafka_queue_search_priorities(topic, partition_count, since, statement_timestamp());
-    ELSE
+    -- The general path found no ready record of another priority, so only the recent time partitions are searched for one.
+    IF NOT has_hidden_rows AND __SCHEMA__.__PREFIX___kafka_has_lean_dequeue_index('__SCHEMA__.__PREFIX___message') THEN
         PERFORM FROM __SCHEMA__.__PREFIX___message m
-          WHERE m.topic_id = topic AND m.priority <> 5 AND m.priority + 0 >= 0 AND m.enqueued_at BETWEEN since AND statement_timestamp()
+          WHERE m.topic_id = topic AND m.priority <> 5 AND m.enqueued_at BETWEEN __SCHEMA__.__PREFIX___kafka_queue_recent_start() AND statement_timestamp()
           ORDER BY m.partition_id, m.priority LIMIT 1;
     END IF;
     IF FOUND THEN
-        queue_id := NULL;
-        RETURN;
+        PERFORM FROM __SCHEMA__.__PREFIX___kafka_queue_priorities(grp, topic, partition_count, NULL, __SCHEMA__.__PREFIX___kafka_queue_recent_start(), statement_timestamp());
+        IF FOUND THEN
+            queue_id := NULL;
+            RETURN;
+        END IF;
     END IF;
     deliveries := '{}';
     locked_records := 0;
@@ -84,7 +86,7 @@ END
 $$;
 
 -- step: the next rows of a partition
--- A row that is_plain is one record that needs no decoding and has no priority or delay. PostgreSQL inlines this function.
+-- A row that is_plain is one record that needs no decoding and has no priority or delay. Older rows are missing. PostgreSQL inlines this function.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_plain_records(topic bigint, partition int, after_seq bigint, max_records int)
 RETURNS TABLE (seq bigint, key bytea, value bytea, headers jsonb, is_plain boolean)
 LANGUAGE sql STABLE AS $$
@@ -93,7 +95,8 @@ LANGUAGE sql STABLE AS $$
            m.priority + 0 = 5 AND m.payload_compression = {COMPRESSION_NONE} AND m.kafka_deliver_at IS NULL
                AND (jsonb_typeof(m.headers) = 'array') IS NOT FALSE
       FROM __SCHEMA__.__PREFIX___message m
-     WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq > $3 AND m.enqueue_seq <= $3 + $4 AND m.enqueued_at <= statement_timestamp()
+     WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq > $3 AND m.enqueue_seq <= $3 + $4
+       AND m.enqueued_at BETWEEN __SCHEMA__.__PREFIX___kafka_queue_recent_start() AND statement_timestamp()
      ORDER BY m.enqueue_seq
 $$;
 
@@ -115,6 +118,6 @@ BEGIN
            cursors[6] = last_seq, deliveries = state.deliveries || delivery_id
      WHERE s.ctid = state.location AND s.queue_id + 0 = state.queue_id AND s.version = state.version;
     RETURN CASE WHEN FOUND THEN __SCHEMA__.__PREFIX___kafka_queue_deliver(
-        state.queue_id, delivery_id, int8multirange(int8range(state.after_seq + 1, last_seq + 1)), records, 5, 1, lock_time, member) END;
+        state.queue_id, delivery_id, int8multirange(int8range(state.after_seq + 1, last_seq + 1)), records, 5, 1, lock_time, member, NULL, NULL, NULL) END;
 END
 $$;

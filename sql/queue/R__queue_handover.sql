@@ -89,7 +89,7 @@ BEGIN
       FROM (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = queue.id
             UNION ALL
             SELECT n.seq FROM unnest('{0,1,2,3,4,6,7,8,9}'::int[]) p,
-                   __SCHEMA__.__PREFIX___kafka_queue_next_of_priority(queue.topic_id, queue.partition_id, p, cursors[p + 1]) n
+                   __SCHEMA__.__PREFIX___kafka_queue_next_of_priority(queue.topic_id, queue.partition_id, p, cursors[p + 1], '-infinity') n
             UNION ALL
             (SELECT m.enqueue_seq FROM __SCHEMA__.__PREFIX___message m
               WHERE m.topic_id = queue.topic_id AND m.partition_id = queue.partition_id AND m.enqueue_seq > cursors[6] AND m.priority + 0 = 5
@@ -130,6 +130,7 @@ BEGIN
         RETURN;
     END IF;
     SELECT c.deliveries INTO state.deliveries FROM __SCHEMA__.__PREFIX___kafka_queue_collect(queue.id, state.deliveries) c;
+    state.cursors := __SCHEMA__.__PREFIX___kafka_queue_import_retained(queue, state.cursors, (__SCHEMA__.__PREFIX___kafka_queue_log(queue.topic_id, queue.partition_id, false)).start_seq, false, NULL);
     state := __SCHEMA__.__PREFIX___kafka_queue_publish(queue, state);
     IF state.deliveries = '{}' AND state.published_seq = (SELECT __SCHEMA__.__PREFIX___kafka_queue_finished_seq(queue, state))
         AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_rows(queue.topic_id, queue.partition_id,
@@ -143,7 +144,11 @@ BEGIN
            AND m.enqueue_seq <= state.cursors[m.priority + 1] AND NOT waiting @> m.enqueue_seq
         ON CONFLICT (message_id, message_enqueued_at, consumer_group) DO UPDATE
            SET lock_owner = excluded.lock_owner, locked_until = excluded.locked_until;
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_clear(queue.id);
+        -- Retained records, which are below the start offset, keep waiting for the next queue reader.
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_remove_waiting(queue, ARRAY(SELECT w.ctid FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = queue.id AND upper(w.seqs) > state.published_seq + 1),
+            int8multirange(int8range(state.published_seq + 1, NULL)), false);
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_key k WHERE k.queue_id = queue.id;
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_unblock(queue.id, ARRAY(SELECT w.key_hash FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = queue.id AND w.key_hash IS NOT NULL));
         state.is_handed_over := true;
         state.is_dirty := false;
     END IF;
@@ -167,10 +172,12 @@ SET jit = off
 AS $$
 DECLARE
     lock_key CONSTANT bigint := __SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, partition);
+    rules    CONSTANT record := __SCHEMA__.__PREFIX___kafka_queue_rules(grp, (SELECT t.topic_name FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = topic));
     queue    __SCHEMA__.__PREFIX___kafka_queue;
     state    __SCHEMA__.__PREFIX___kafka_queue_state;
 BEGIN
-    IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_group g WHERE g.group_id = grp AND g.has_members AND g.protocol_type = 'share')
+    IF rules.is_ordered OR rules.is_paused OR rules.max_in_flight IS NOT NULL
+        OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_group g WHERE g.group_id = grp AND g.has_members AND g.protocol_type = 'share')
         -- Held until the worker commits, so that an acquisition sees its leases.
         OR NOT pg_try_advisory_xact_lock_shared(lock_key) THEN
         RETURN false;

@@ -88,6 +88,14 @@ EXCEPTION WHEN lock_not_available THEN
 END
 $$;
 
+-- step: whether a partition may get another queue
+-- False while a transaction cancels one of its jobs, because that transaction cannot lock a queue that does not exist yet.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_may_create(topic bigint, partition int)
+RETURNS boolean
+LANGUAGE sql VOLATILE AS $$
+    SELECT pg_try_advisory_xact_lock_shared(__SCHEMA__.__PREFIX___kafka_queue_lock_key('', $1, $2))
+$$;
+
 -- step: opening a queue
 -- Creates the queue, takes it back from pgQueue workers, or follows a change of its offset. The caller holds its lock. Returns
 -- NULL if that change must wait for a worker's transaction.
@@ -118,7 +126,10 @@ BEGIN
             RETURN NULL;
         END IF;
         committed := coalesce(committed, state.published_seq);
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_clear(queue.id);
+        -- A handover has left only the retained records, which pgQueue workers cannot see.
+        IF committed < state.published_seq THEN
+            PERFORM __SCHEMA__.__PREFIX___kafka_queue_clear(queue.id);
+        END IF;
         state.cursors := array_fill(committed, ARRAY[10]);
         IF state.is_handed_over THEN
             state.cursors := __SCHEMA__.__PREFIX___kafka_queue_import_leases(queue, committed);
@@ -132,7 +143,8 @@ BEGIN
             RETURN NULL;
         END IF;
         state.cursors := ARRAY(SELECT greatest(c, committed) FROM unnest(state.cursors) c);
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_trim_waiting(queue.id, committed + 1);
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_drop_waiting(queue, int8multirange(int8range(NULL, committed + 1)), false);
+        state.generation := (SELECT s.generation FROM __SCHEMA__.__PREFIX___kafka_queue_current(queue.id) s);
     ELSE
         RETURN state;
     END IF;
@@ -143,16 +155,6 @@ BEGIN
     PERFORM __SCHEMA__.__PREFIX___kafka_queue_register(grp, topic);
     RETURN (SELECT s FROM __SCHEMA__.__PREFIX___kafka_queue_current(queue.id) s);
 END
-$$;
-
--- step: removing waiting records below an offset
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_trim_waiting(queue_id bigint, before_seq bigint)
-RETURNS void
-LANGUAGE sql VOLATILE AS $$
-    DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = $1 AND w.first_seq < $2 AND upper(w.seqs) <= $2;
-    UPDATE __SCHEMA__.__PREFIX___kafka_queue_waiting w
-       SET seqs = w.seqs * int8multirange(int8range($2, NULL)), first_seq = lower(w.seqs * int8multirange(int8range($2, NULL)))
-     WHERE w.queue_id = $1 AND w.first_seq < $2;
 $$;
 
 -- step: whether a group has a position in a topic
@@ -225,6 +227,9 @@ AS $$
 DECLARE
     queue CONSTANT bigint := __SCHEMA__.__PREFIX___kafka_queue_new_id();
     seq   CONSTANT bigint := greatest(start_offset, 0);
+    -- A reset to the log start also returns the delayed records that retention has kept below it.
+    after CONSTANT bigint := CASE WHEN seq < (SELECT p.log_start_seq FROM __SCHEMA__.__PREFIX___kafka_partition p WHERE p.topic_id = topic AND p.partition_id = partition)
+                                  THEN 0 ELSE seq END;
     old   bigint;
 BEGIN
     PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, partition));
@@ -239,7 +244,7 @@ BEGIN
     UPDATE __SCHEMA__.__PREFIX___kafka_queue_dead d SET queue_id = queue WHERE d.queue_id = old;
     DELETE FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = old;
     INSERT INTO __SCHEMA__.__PREFIX___kafka_queue VALUES (queue, grp, topic, partition);
-    INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_state (queue_id, published_seq, cursors) VALUES (queue, seq, array_fill(seq, ARRAY[10]));
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_state (queue_id, published_seq, cursors) VALUES (queue, seq, array_fill(after, ARRAY[10]));
     INSERT INTO __SCHEMA__.__PREFIX___consumer_offset (consumer_group, topic_id, partition_id, offset_value) VALUES (grp, topic, partition, seq)
     ON CONFLICT (consumer_group, topic_id, partition_id) DO UPDATE SET offset_value = seq, kafka_offset = NULL;
     UPDATE __SCHEMA__.__PREFIX___consumer_offset o SET offset_value = seq
@@ -284,16 +289,21 @@ BEGIN
 END
 $$;
 
+-- step: the first waiting record of a queue, if DeleteRecords has removed it
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_deleted_waiting(queue __SCHEMA__.__PREFIX___kafka_queue)
+RETURNS TABLE (seq bigint)
+LANGUAGE sql STABLE AS $$
+    SELECT w.first_seq FROM (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = ($1).id ORDER BY w.first_seq LIMIT 1) w
+     WHERE CASE WHEN w.first_seq < (SELECT p.log_start_seq FROM __SCHEMA__.__PREFIX___kafka_partition p WHERE p.topic_id = ($1).topic_id AND p.partition_id = ($1).partition_id)
+           THEN (SELECT isempty(k.seqs) FROM __SCHEMA__.__PREFIX___kafka_queue_retained_seqs(($1).topic_id, ($1).partition_id, int8multirange(int8range(w.first_seq, w.first_seq + 1))) k) END
+$$;
+
 -- step: whether the start offset of a queue may be out of date
--- Retention or DeleteRecords can remove the waiting record that determines it.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_needs_sweep(queue __SCHEMA__.__PREFIX___kafka_queue)
 RETURNS TABLE (queue_id bigint)
 LANGUAGE sql STABLE AS $$
     SELECT s.queue_id FROM __SCHEMA__.__PREFIX___kafka_queue_current(($1).id) s
-     WHERE NOT s.is_handed_over AND (s.is_dirty OR (
-           SELECT w.first_seq < (SELECT p.log_start_seq FROM __SCHEMA__.__PREFIX___kafka_partition p
-                                  WHERE p.topic_id = ($1).topic_id AND p.partition_id = ($1).partition_id)
-             FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = ($1).id ORDER BY w.first_seq LIMIT 1))
+     WHERE NOT s.is_handed_over AND (s.is_dirty OR (SELECT d.seq FROM __SCHEMA__.__PREFIX___kafka_queue_deleted_waiting($1) d) IS NOT NULL)
 $$;
 
 -- step: the queues that need a sweep
@@ -346,8 +356,11 @@ BEGIN
     END IF;
     state := saved;
     SELECT c.deliveries INTO state.deliveries FROM __SCHEMA__.__PREFIX___kafka_queue_collect($1, saved.deliveries) c;
-    PERFORM __SCHEMA__.__PREFIX___kafka_queue_trim_waiting($1, p.log_start_seq) FROM __SCHEMA__.__PREFIX___kafka_partition p
-      WHERE p.topic_id = queue.topic_id AND p.partition_id = queue.partition_id;
+    IF (SELECT d.seq FROM __SCHEMA__.__PREFIX___kafka_queue_deleted_waiting(queue) d) IS NOT NULL THEN
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_drop_waiting(queue, int8multirange(int8range(NULL, p.log_start_seq)), true) FROM __SCHEMA__.__PREFIX___kafka_partition p
+          WHERE p.topic_id = queue.topic_id AND p.partition_id = queue.partition_id;
+        SELECT s.generation, s.version INTO state.generation, state.version FROM __SCHEMA__.__PREFIX___kafka_queue_current($1) s;
+    END IF;
     DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = $1 AND w.is_imported AND __SCHEMA__.__PREFIX___kafka_queue_is_acked(queue, w.first_seq);
     state := __SCHEMA__.__PREFIX___kafka_queue_publish(queue, state);
     -- Every check for ready records looks up the listed deliveries.
@@ -381,11 +394,13 @@ SET enable_incremental_sort = off
 SET jit = off
 AS $$
 DECLARE
-    queue    __SCHEMA__.__PREFIX___kafka_queue;
-    state    __SCHEMA__.__PREFIX___kafka_queue_state;
-    requeued bigint[];
+    queue      __SCHEMA__.__PREFIX___kafka_queue;
+    state      __SCHEMA__.__PREFIX___kafka_queue_state;
+    requeued   bigint[];
+    is_ordered boolean;
 BEGIN
     SELECT * INTO queue FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = $1;
+    is_ordered := (__SCHEMA__.__PREFIX___kafka_queue_rules(queue.consumer_group, NULL)).is_ordered;
     PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(queue.consumer_group, queue.topic_id, queue.partition_id));
     IF NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = $1) THEN
         RETURN '{}';
@@ -396,9 +411,7 @@ BEGIN
         state := __SCHEMA__.__PREFIX___kafka_queue_open(queue.consumer_group, queue.topic_id, queue.partition_id);
     END IF;
     WITH retained AS MATERIALIZED (
-        SELECT s.seq FROM __SCHEMA__.__PREFIX___kafka_queue_bounds(queue.topic_id, queue.partition_id, false) b, unnest($2) s(seq)
-         WHERE s.seq >= b.start_seq
-           AND (SELECT count(*) FROM __SCHEMA__.__PREFIX___kafka_queue_rows(queue.topic_id, queue.partition_id, int8range(s.seq, s.seq + 1))) > 0
+        SELECT s.seq FROM unnest($2) s(seq) WHERE (SELECT e.is_in_log FROM __SCHEMA__.__PREFIX___kafka_queue_has_record(queue.topic_id, queue.partition_id, s.seq) e)
     ), revived AS (
         DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_dead d
          WHERE d.ctid = ANY (ARRAY(SELECT (SELECT e.ctid FROM __SCHEMA__.__PREFIX___kafka_queue_dead e WHERE e.queue_id = $1 AND e.seq = r.seq AND NOT e.is_pending)
@@ -406,9 +419,13 @@ BEGIN
         RETURNING d.seq, d.priority
     ), inserted AS (
         INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_waiting (queue_id, first_seq, due_at, delivery_count, priority, seqs)
-        SELECT $1, min(r.seq), now(), 0, r.priority, range_agg(int8range(r.seq, r.seq + 1)) FROM revived r GROUP BY r.priority, r.seq / 1024
+        SELECT $1, min(r.seq), now(), 0, r.priority, range_agg(int8range(r.seq, r.seq + 1)) FROM revived r
+         WHERE NOT is_ordered GROUP BY r.priority, r.seq / 1024
     )
     SELECT coalesce(array_agg(r.seq), '{}') INTO requeued FROM revived r;
+    IF is_ordered THEN
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_add_to_keys(queue, range_agg(int8range(r, r + 1))) FROM unnest(requeued) r;
+    END IF;
     -- A handover marked dead records as acknowledged.
     DELETE FROM __SCHEMA__.__PREFIX___message_group_lease l
      WHERE l.consumer_group = queue.consumer_group AND (l.message_id, l.message_enqueued_at) IN (

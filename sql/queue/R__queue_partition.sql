@@ -8,140 +8,59 @@ LANGUAGE sql STABLE AS $$
      WHERE l.consumer_group = $1 AND l.topic_id = $2 AND l.partition_id = $3 AND l.locked_until > clock_timestamp()
 $$;
 
--- step: the waiting records of one priority that are due
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_due(queue_id bigint, priority int, at timestamptz)
-RETURNS SETOF __SCHEMA__.__PREFIX___kafka_queue_waiting
-LANGUAGE sql STABLE AS $$
-    SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = $1 AND w.priority = $2 AND w.due_at <= $3 ORDER BY w.due_at, w.first_seq
-$$;
-
 -- step: a lock-free look at a partition
--- Bit p of lanes is set if the partition may have ready records of priority p. Without has_priorities, only bit 5 is used.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_peek(grp text, topic bigint, partition int, has_priorities boolean, stops_at_open boolean,
-    OUT lanes int, OUT start_seq bigint, OUT end_seq bigint, OUT last_delivery bigint, OUT band_times float8[])
+-- Bit p of lanes is set if the partition may have ready records of priority p, and it is NULL if a consumer owns the partition. Only
+-- bit 5 is used if priorities is NULL. Otherwise, its bits select the other priorities whose backlog is examined.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_peek(grp text, topic bigint, partition int, priorities int, stops_at_open boolean,
+    OUT lanes int, OUT start_seq bigint, OUT end_seq bigint, OUT layout __SCHEMA__.__PREFIX___kafka_queue_layout)
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
-    at     CONSTANT timestamptz := clock_timestamp();
-    seen   record;
-    others int;
+    at        CONSTANT timestamptz := clock_timestamp();
+    log       CONSTANT record := __SCHEMA__.__PREFIX___kafka_queue_log(topic, partition, stops_at_open);
+    seen      record;
+    others    int;
+    after_seq bigint;
+    since     timestamptz;
 BEGIN
-    SELECT b.start_seq, b.end_seq, s.queue_id, s.deliveries, s.last_delivery, s.band_times,
-           CASE WHEN s.is_handed_over IS NOT FALSE OR o.offset_value < s.published_seq
-                THEN array_fill(coalesce(o.offset_value, 0), ARRAY[10]) ELSE s.cursors END AS cursors,
-           EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_owner(grp, topic, partition)) AS is_owned
-      INTO seen
-      FROM __SCHEMA__.__PREFIX___kafka_queue_bounds(topic, partition, stops_at_open) b
-      LEFT JOIN LATERAL (SELECT s.* FROM __SCHEMA__.__PREFIX___kafka_queue q, __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s
-                          WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = partition) s ON true
-      LEFT JOIN __SCHEMA__.__PREFIX___consumer_offset o ON o.consumer_group = grp AND o.topic_id = topic AND o.partition_id = partition;
-    start_seq := seen.start_seq;
-    end_seq := seen.end_seq;
-    last_delivery := seen.last_delivery;
-    band_times := seen.band_times;
-    lanes := CASE WHEN NOT seen.is_owned AND greatest(seen.cursors[6] + 1, start_seq) < end_seq THEN 32 ELSE 0 END;
-    IF seen.is_owned OR lanes > 0 AND NOT has_priorities THEN
+    start_seq := log.start_seq;
+    end_seq := log.end_seq;
+    layout := log.layout;
+    SELECT c.queue_id, c.cursors, c.deliveries INTO seen FROM __SCHEMA__.__PREFIX___kafka_queue_cursors(grp, topic, partition) c
+     WHERE NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_owner(grp, topic, partition));
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+    lanes := CASE WHEN greatest(seen.cursors[6] + 1, start_seq) < end_seq THEN 32 ELSE 0 END;
+    IF lanes > 0 AND priorities IS NULL THEN
         RETURN;
     END IF;
     SELECT bit_or(1 << ready.priority) INTO others FROM (
         SELECT p AS priority FROM generate_series(0, 9) p
-         WHERE (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_due(seen.queue_id, p, at) w LIMIT 1) IS NOT NULL
+         WHERE (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = seen.queue_id ORDER BY w.first_seq DESC LIMIT 1) IS NOT NULL
+           AND (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_due(seen.queue_id, p, at) w LIMIT 1) IS NOT NULL
         UNION ALL
         SELECT d.priority FROM __SCHEMA__.__PREFIX___kafka_queue_deliveries(seen.queue_id, seen.deliveries) d
          WHERE d.locked_until <= at AND NOT isempty(__SCHEMA__.__PREFIX___kafka_queue_expired(d, at))) ready;
-    IF NOT has_priorities THEN
+    IF others IS NULL AND lanes = 0 THEN
+        -- An acquisition must free keys or import retained records before it knows whether any record is ready.
+        SELECT 32 INTO others
+         WHERE EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_settled_keys(seen.queue_id))
+               AND (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = seen.queue_id ORDER BY w.first_seq DESC LIMIT 1) IS NOT NULL
+            OR start_seq - 1 > ANY (seen.cursors) AND (SELECT k.seq FROM __SCHEMA__.__PREFIX___kafka_queue_retained_backlog(topic, partition, seen.cursors) k LIMIT 1) IS NOT NULL;
+    END IF;
+    IF priorities IS NULL THEN
         lanes := CASE WHEN others > 0 THEN 32 ELSE 0 END;
         RETURN;
     END IF;
-    SELECT lanes | coalesce(others, 0) | coalesce(bit_or(1 << p), 0) INTO lanes
-      FROM unnest('{0,1,2,3,4,6,7,8,9}'::int[]) p,
-           __SCHEMA__.__PREFIX___kafka_queue_next_of_priority(topic, partition, p, greatest(seen.cursors[p + 1], start_seq - 1)) n
-     WHERE n.seq < end_seq;
-END
-$$;
-
--- step: taking the records of one waiting row
--- Drops those that are no longer visible.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_take_from(
-    queue __SCHEMA__.__PREFIX___kafka_queue, waiting __SCHEMA__.__PREFIX___kafka_queue_waiting, start_seq bigint, end_seq bigint, max_records int, max_bytes bigint,
-    is_read_committed boolean, OUT seqs int8multirange, OUT records int, OUT bytes bigint)
-LANGUAGE plpgsql VOLATILE AS $$
-DECLARE
-    remaining int8multirange := waiting.seqs * int8multirange(int8range(start_seq, NULL));
-    candidate int8range;
-    scanned   record;
-BEGIN
-    IF waiting.is_imported AND __SCHEMA__.__PREFIX___kafka_queue_is_acked(queue, waiting.first_seq) THEN
-        remaining := '{}';
-    END IF;
-    seqs := '{}';
-    records := 0;
-    bytes := 0;
-    FOR candidate IN SELECT unnest(remaining * int8multirange(int8range(NULL, end_seq))) LOOP
-        EXIT WHEN records >= max_records OR bytes >= max_bytes;
-        scanned := __SCHEMA__.__PREFIX___kafka_queue_scan(queue.topic_id, queue.partition_id, NULL, lower(candidate) - 1, upper(candidate),
-            max_records - records, max_bytes - bytes, is_read_committed, false, NULL, NULL);
-        seqs := seqs + scanned.seqs;
-        records := records + scanned.records;
-        bytes := bytes + scanned.bytes;
-        remaining := remaining - int8multirange(int8range(lower(candidate), scanned.last_seq + 1));
+    lanes := lanes | coalesce(others, 0);
+    FOR p IN 0 .. 9 LOOP
+        CONTINUE WHEN priorities & ~lanes & (1 << p) = 0;
+        after_seq := greatest(seen.cursors[p + 1], start_seq - 1);
+        since := __SCHEMA__.__PREFIX___kafka_queue_since(layout, after_seq + 1, p);
+        IF (SELECT n.seq FROM __SCHEMA__.__PREFIX___kafka_queue_next_of_priority(topic, partition, p, after_seq, since) n) < end_seq THEN
+            lanes := lanes | (1 << p);
+        END IF;
     END LOOP;
-    IF isempty(remaining) THEN
-        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = queue.id AND w.first_seq = waiting.first_seq;
-    ELSIF remaining <> waiting.seqs THEN
-        UPDATE __SCHEMA__.__PREFIX___kafka_queue_waiting w SET seqs = remaining, first_seq = lower(remaining)
-         WHERE w.queue_id = queue.id AND w.first_seq = waiting.first_seq;
-    END IF;
-END
-$$;
-
--- step: taking the waiting records that are due
--- Merges consecutive rows with the same priority and delivery count. With is_throttled, records that have failed often come
--- in smaller portions, and is_last then ends the acquisition from this partition.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_take_waiting(
-    queue __SCHEMA__.__PREFIX___kafka_queue, lane int, start_seq bigint, end_seq bigint, max_records int, max_bytes bigint, is_read_committed boolean,
-    is_throttled boolean)
-RETURNS TABLE (seqs int8multirange, records int, bytes bigint, priority int, delivery_count int, is_last boolean)
-LANGUAGE plpgsql VOLATILE AS $$
-DECLARE
-    waiting        __SCHEMA__.__PREFIX___kafka_queue_waiting;
-    taken          record;
-    delivery_limit int;
-    excess         int;
-    allowed        int;
-BEGIN
-    <<priorities>>
-    FOR p IN coalesce(lane, 0) .. coalesce(lane, 9) LOOP
-        FOR waiting IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_due(queue.id, p, clock_timestamp()) LOOP
-            IF is_throttled AND delivery_limit IS NULL THEN
-                delivery_limit := (__SCHEMA__.__PREFIX___kafka_queue_settings(queue.consumer_group)).delivery_limit;
-            END IF;
-            excess := CASE WHEN is_throttled THEN waiting.delivery_count + 1 - greatest(2, (delivery_limit + 1) / 2) ELSE 0 END;
-            allowed := CASE WHEN excess <= 0 THEN max_records
-                WHEN waiting.delivery_count + 1 >= delivery_limit THEN (records IS NULL)::int
-                ELSE least(max_records, greatest(1, __SCHEMA__.__PREFIX___kafka_queue_size(waiting.seqs) >> least(excess, 62))) END;
-            taken := __SCHEMA__.__PREFIX___kafka_queue_take_from(queue, waiting, start_seq, end_seq, allowed, max_bytes, is_read_committed);
-            is_last := excess > 0 AND (allowed = 0 OR taken.records > 0);
-            IF taken.records > 0 THEN
-                IF priority <> p OR delivery_count <> waiting.delivery_count + 1 THEN
-                    RETURN NEXT;
-                    seqs := NULL;
-                    records := 0;
-                    bytes := 0;
-                END IF;
-                seqs := coalesce(seqs + taken.seqs, taken.seqs);
-                records := coalesce(records, 0) + taken.records;
-                bytes := coalesce(bytes, 0) + taken.bytes;
-                priority := p;
-                delivery_count := waiting.delivery_count + 1;
-                max_records := max_records - taken.records;
-                max_bytes := max_bytes - taken.bytes;
-            END IF;
-            EXIT priorities WHEN is_last OR max_records <= 0 OR max_bytes <= 0;
-        END LOOP;
-    END LOOP;
-    IF seqs IS NOT NULL THEN
-        RETURN NEXT;
-    END IF;
 END
 $$;
 
@@ -155,39 +74,51 @@ $$;
 -- step: inserting a delivery
 -- Returns its receipt prefix.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_deliver(
-    queue_id bigint, id bigint, seqs int8multirange, records int, priority int, delivery_count int, lock_time interval, member text)
+    queue_id bigint, id bigint, seqs int8multirange, records int, priority int, delivery_count int, lock_time interval, member text,
+    last_error text, key_seqs bigint[], key_hashes bigint[])
 RETURNS text
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
     location tid;
 BEGIN
-    INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_delivery AS d (queue_id, id, seqs, records, priority, delivery_count, locked_until, member_id)
-    VALUES ($1, $2, $3, $4, $5, $6, clock_timestamp() + lock_time, member) RETURNING d.ctid INTO location;
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_delivery AS d (queue_id, id, seqs, records, priority, delivery_count, locked_until, member_id, last_error)
+    VALUES ($1, $2, $3, $4, $5, $6, clock_timestamp() + lock_time, member, $9) RETURNING d.ctid INTO location;
+    IF key_seqs IS NOT NULL THEN
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_key VALUES ($1, $2, $10, $11);
+    END IF;
     RETURN __SCHEMA__.__PREFIX___kafka_queue_receipt_prefix(queue_id, id, location);
 END
 $$;
 
 -- step: taking records of one priority
--- A NULL lane stands for a topic without priorities, and a NULL member for a SQL worker. Returns one row per delivery, or a
--- row of NULLs if the queue is locked.
+-- A NULL lane stands for a topic without ready records of other priorities than 5, and a NULL member for a SQL worker. Returns one
+-- row per delivery, or a row of NULLs if the queue is locked. A row with is_final ends the call, and may have no records.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_take(
-    grp text, topic bigint, partition int, lane int, start_seq bigint, end_seq bigint, max_records int, max_bytes bigint,
-    lock_time interval, member text, max_locks int, is_read_committed boolean, whole_batches boolean, is_guarded boolean)
-RETURNS TABLE (receipt_prefix text, seqs int8multirange, records int, bytes bigint, priority int, delivery_count int)
+    grp text, layout __SCHEMA__.__PREFIX___kafka_queue_layout, lane int, end_seq bigint, max_records int, max_bytes bigint, lock_time interval, member text,
+    max_locks int, is_read_committed boolean, whole_batches boolean, is_ordered boolean, is_first boolean, deadline timestamptz, is_guarded boolean)
+RETURNS TABLE (receipt_prefix text, seqs int8multirange, records int, bytes bigint, priority int, delivery_count int, since timestamptz,
+    until timestamptz, is_final boolean)
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
-    queue   __SCHEMA__.__PREFIX___kafka_queue;
-    state   __SCHEMA__.__PREFIX___kafka_queue_state;
-    saved   __SCHEMA__.__PREFIX___kafka_queue_state;
-    stored  record;
-    open    record;
-    scanned record;
-    is_last boolean := false;
+    topic     CONSTANT bigint := layout.topic_id;
+    partition CONSTANT int := layout.partition_id;
+    queue     __SCHEMA__.__PREFIX___kafka_queue;
+    state     __SCHEMA__.__PREFIX___kafka_queue_state;
+    saved     __SCHEMA__.__PREFIX___kafka_queue_state;
+    stored    record;
+    open      record;
+    waiting   record;
+    scanned   record;
+    keyed     record;
+    after_seq bigint;
+    last_seq  bigint;
+    is_last   boolean := false;
+    has_freed boolean := false;
 BEGIN
     -- A queue that has changed since the transaction's snapshot is skipped like a locked one.
     IF NOT is_guarded AND current_setting('transaction_isolation') <> 'read committed' THEN
         BEGIN
-            RETURN QUERY SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_take($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, true);
+            RETURN QUERY SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_take($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, true);
         EXCEPTION WHEN serialization_failure THEN
             NULL;
         END;
@@ -196,16 +127,19 @@ BEGIN
         RETURN NEXT;
         RETURN;
     END IF;
-    SELECT q, s, o.offset_value,
-           (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = q.id ORDER BY w.first_seq DESC LIMIT 1) AS last_waiting
+    -- Retention takes the lock before it passes an unfinished record, so the log start is read with the lock.
+    SELECT q, s, o.offset_value, coalesce(k.log_start_seq, 1) AS start_seq,
+           (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = q.id ORDER BY w.first_seq DESC LIMIT 1) IS NOT NULL AS has_waiting,
+           (SELECT y.delivery_id FROM __SCHEMA__.__PREFIX___kafka_queue_key y WHERE y.queue_id = q.id ORDER BY y.delivery_id DESC LIMIT 1) IS NOT NULL AS has_keys
       INTO stored
-      FROM __SCHEMA__.__PREFIX___kafka_queue q CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s
+      FROM (SELECT) one
+      LEFT JOIN (__SCHEMA__.__PREFIX___kafka_queue q CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s) ON q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = partition
       LEFT JOIN __SCHEMA__.__PREFIX___consumer_offset o ON o.consumer_group = grp AND o.topic_id = topic AND o.partition_id = partition
-     WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = partition;
+      LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition k ON k.topic_id = topic AND k.partition_id = partition;
     queue := stored.q;
     state := stored.s;
     IF state.is_handed_over IS NOT FALSE OR stored.offset_value <> state.published_seq THEN
-        IF queue.id IS NULL AND NOT __SCHEMA__.__PREFIX___kafka_queue_announce_creation(grp) THEN
+        IF queue.id IS NULL AND NOT (__SCHEMA__.__PREFIX___kafka_queue_announce_creation(grp) AND __SCHEMA__.__PREFIX___kafka_queue_may_create(topic, partition)) THEN
             RETURN;
         END IF;
         state := __SCHEMA__.__PREFIX___kafka_queue_open(grp, topic, partition);
@@ -213,7 +147,7 @@ BEGIN
             RETURN;
         END IF;
         queue := ROW(state.queue_id, grp, topic, partition);
-        stored.last_waiting := 1;
+        stored.has_waiting := true;
     END IF;
     saved := state;
     -- With an old snapshot, this fails before anything is written from an outdated state.
@@ -226,17 +160,36 @@ BEGIN
         open := __SCHEMA__.__PREFIX___kafka_queue_collect(queue.id, state.deliveries);
         state.deliveries := open.deliveries;
         max_locks := max_locks - open.locked_records;
-        stored.last_waiting := coalesce(stored.last_waiting, nullif(open.has_expired::int, 0));
+        stored.has_waiting := stored.has_waiting OR open.has_expired;
+    END IF;
+    IF stored.has_keys THEN
+        has_freed := __SCHEMA__.__PREFIX___kafka_queue_free_keys(queue.id);
+    END IF;
+    IF stored.start_seq - 1 > ANY (state.cursors) THEN
+        state.cursors := __SCHEMA__.__PREFIX___kafka_queue_import_retained(queue, state.cursors, stored.start_seq, is_ordered, deadline);
+        stored.has_waiting := true;
+        is_last := stored.start_seq - 1 > ANY (state.cursors);
     END IF;
     max_records := CASE WHEN member IS NULL AND cardinality(state.deliveries) >= 4000 THEN 0 ELSE least(max_records, max_locks) END;
 
-    IF max_records > 0 AND stored.last_waiting IS NOT NULL THEN
-        FOR seqs, records, bytes, priority, delivery_count, is_last IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_take_waiting(
-            queue, lane, start_seq, end_seq, max_records, max_bytes, is_read_committed, member IS NOT NULL)
+    IF max_records > 0 AND stored.has_waiting THEN
+        FOR waiting IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_take_waiting(
+            queue, layout, lane, stored.start_seq, end_seq, max_records, max_bytes, is_read_committed, member IS NOT NULL, is_first, deadline)
         LOOP
+            is_last := is_last OR waiting.is_last;
+            CONTINUE WHEN waiting.records = 0;
+            seqs := waiting.seqs;
+            records := waiting.records;
+            bytes := waiting.bytes;
+            priority := waiting.priority;
+            delivery_count := waiting.delivery_count;
+            since := waiting.since;
+            until := waiting.until;
+            is_final := waiting.is_alone;
             state.last_delivery := greatest(state.last_delivery + 1, date_part('epoch', clock_timestamp()) * 1e6);
             state.deliveries := state.deliveries || state.last_delivery;
-            receipt_prefix := __SCHEMA__.__PREFIX___kafka_queue_deliver(queue.id, state.last_delivery, seqs, records, priority, delivery_count, lock_time, member);
+            receipt_prefix := __SCHEMA__.__PREFIX___kafka_queue_deliver(queue.id, state.last_delivery, seqs, records, priority, delivery_count, lock_time, member,
+                waiting.last_error, waiting.key_seqs, waiting.key_hashes);
             max_records := max_records - records;
             max_bytes := max_bytes - bytes;
             RETURN NEXT;
@@ -244,25 +197,44 @@ BEGIN
     END IF;
 
     priority := coalesce(lane, 5);
-    start_seq := greatest(start_seq, state.cursors[priority + 1] + 1);
-    IF max_records > 0 AND max_bytes > 0 AND is_last IS NOT TRUE AND start_seq < end_seq THEN
-        -- A gateway's statement has a timeout, so it sets a long run of delayed records aside over several calls.
-        scanned := __SCHEMA__.__PREFIX___kafka_queue_scan(topic, partition, priority, start_seq - 1, end_seq, max_records, max_bytes, is_read_committed,
-            whole_batches, queue.id, CASE WHEN member IS NOT NULL THEN 50000 END);
-        state.cursors[priority + 1] := scanned.last_seq;
-        IF scanned.records > 0 THEN
+    after_seq := state.cursors[priority + 1];
+    IF is_ordered AND after_seq <> ANY (state.cursors) THEN
+        -- The group has only now begun to order by key.
+        after_seq := __SCHEMA__.__PREFIX___kafka_queue_backlog_start(layout, state.cursors, stored.start_seq, end_seq) - 1;
+    END IF;
+    IF max_records > 0 AND max_bytes > 0 AND NOT is_last AND after_seq + 1 < end_seq THEN
+        IF is_ordered THEN
+            keyed := __SCHEMA__.__PREFIX___kafka_queue_scan_by_key(queue.id, layout, priority, state.cursors, after_seq, end_seq, max_records, max_bytes, deadline);
+            SELECT keyed.seqs, keyed.records, keyed.bytes, keyed.since, keyed.until, keyed.is_overdue, array_agg(greatest(c, keyed.last_seq))
+              INTO seqs, records, bytes, since, until, is_final, state.cursors FROM unnest(state.cursors) c;
+        ELSE
+            scanned := __SCHEMA__.__PREFIX___kafka_queue_scan(layout, priority, after_seq, end_seq, max_records, max_bytes, is_read_committed, whole_batches, queue.id, deadline);
             seqs := scanned.seqs;
             records := scanned.records;
             bytes := scanned.bytes;
+            since := scanned.since;
+            until := scanned.until;
+            is_final := scanned.is_overdue;
+            last_seq := scanned.last_seq;
+            state.cursors[priority + 1] := last_seq;
+        END IF;
+        receipt_prefix := NULL;
+        IF records > 0 THEN
             delivery_count := 1;
             state.last_delivery := greatest(state.last_delivery + 1, date_part('epoch', clock_timestamp()) * 1e6);
             state.deliveries := state.deliveries || state.last_delivery;
-            receipt_prefix := __SCHEMA__.__PREFIX___kafka_queue_deliver(queue.id, state.last_delivery, seqs, records, priority, 1, lock_time, member);
+            IF is_ordered THEN
+                receipt_prefix := __SCHEMA__.__PREFIX___kafka_queue_deliver(queue.id, state.last_delivery, seqs, records, priority, 1, lock_time, member, NULL, keyed.key_seqs, keyed.key_hashes);
+            ELSE
+                receipt_prefix := __SCHEMA__.__PREFIX___kafka_queue_deliver(queue.id, state.last_delivery, seqs, records, priority, 1, lock_time, member, NULL, NULL, NULL);
+            END IF;
+        END IF;
+        IF records > 0 OR is_final THEN
             RETURN NEXT;
         END IF;
     END IF;
 
-    IF state.cursors <> saved.cursors OR state.deliveries <> saved.deliveries THEN
+    IF state.cursors <> saved.cursors OR state.deliveries <> saved.deliveries OR has_freed THEN
         state.band_times := CASE WHEN lane IS NOT NULL THEN coalesce(state.band_times, '{}') END;
         IF state.published_at NOT BETWEEN clock_timestamp() - interval '1 second' AND clock_timestamp() THEN
             BEGIN

@@ -121,28 +121,44 @@ END
 $$;
 
 -- step: releasing settled records for another delivery
--- A NULL delay selects the group's retry backoff.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_release(delivery __SCHEMA__.__PREFIX___kafka_queue_delivery, seqs int8multirange, delay interval)
+-- cause is "failure", "timeout" or "snooze", which does not count as a delivery. A NULL delay selects the group's retry backoff.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_release(delivery __SCHEMA__.__PREFIX___kafka_queue_delivery, seqs int8multirange, delay interval, cause text, reason text)
 RETURNS void
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
     settings record;
+    due      timestamptz;
 BEGIN
     IF isempty(seqs) THEN
         RETURN;
     END IF;
     settings := __SCHEMA__.__PREFIX___kafka_queue_settings((SELECT q.consumer_group FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = delivery.queue_id));
-    IF delivery.delivery_count >= settings.delivery_limit THEN
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_make_dead(delivery, seqs, 'The delivery count limit was reached.');
+    IF cause <> 'snooze' AND delivery.delivery_count >= settings.delivery_limit THEN
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_make_dead(delivery, seqs, 'The delivery count limit was reached.' || coalesce(' Last error: ' || reason, ''));
         RETURN;
     END IF;
+    due := clock_timestamp() + coalesce(delay, interval '1 millisecond' * least(
+        settings.backoff_ms * 2.0 ^ least(delivery.delivery_count - 1, 40), greatest(settings.max_backoff_ms, settings.backoff_ms)));
+    -- A record that is ordered by key gets its own row, which keeps the key busy.
+    WITH keyed AS MATERIALIZED (
+        SELECT int8range(r.seq, r.seq + 1) AS seqs, r.hash FROM __SCHEMA__.__PREFIX___kafka_queue_key k, unnest(k.seqs, k.key_hashes) r(seq, hash)
+         WHERE k.queue_id = delivery.queue_id AND k.delivery_id = delivery.id AND $2 @> r.seq)
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_waiting AS w (queue_id, first_seq, due_at, delivery_count, priority, seqs, key_hash, is_timed_out, last_error)
+    SELECT delivery.queue_id, lower(r.seqs), due, delivery.delivery_count - (cause = 'snooze')::int, delivery.priority, r.seqs, r.hash, cause = 'timeout',
+           CASE cause WHEN 'timeout' THEN 'The lock expired before the record was settled.' WHEN 'snooze' THEN delivery.last_error ELSE reason END
+      FROM (SELECT int8multirange(k.seqs) AS seqs, k.hash FROM keyed k UNION ALL SELECT $2 - coalesce(range_agg(k.seqs), '{}'), NULL FROM keyed k) r
+     WHERE NOT isempty(r.seqs)
     -- A record that was in two deliveries (queues.md section 1) must not make the expiry fail, which would stop the queue.
-    INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_waiting AS w (queue_id, first_seq, due_at, delivery_count, priority, seqs)
-    VALUES (delivery.queue_id, lower($2),
-            clock_timestamp() + coalesce(delay, interval '1 millisecond' * least(
-                settings.backoff_ms * 2.0 ^ least(delivery.delivery_count - 1, 40), greatest(settings.max_backoff_ms, settings.backoff_ms))),
-            delivery.delivery_count, delivery.priority, $2)
     ON CONFLICT (queue_id, first_seq) DO UPDATE SET seqs = w.seqs + excluded.seqs;
+END
+$$;
+
+-- step: the same for a failure without a reason
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_release(delivery __SCHEMA__.__PREFIX___kafka_queue_delivery, seqs int8multirange, delay interval)
+RETURNS void
+LANGUAGE plpgsql VOLATILE AS $$
+BEGIN
+    PERFORM __SCHEMA__.__PREFIX___kafka_queue_release(delivery, seqs, delay, 'failure', NULL);
 END
 $$;
 
@@ -205,10 +221,10 @@ BEGIN
     SELECT __SCHEMA__.__PREFIX___kafka_queue_expired(delivery, at) INTO expired;
     IF is_exclusive AND current_setting('transaction_isolation') = 'read committed'
         AND expired = (SELECT u.seqs FROM __SCHEMA__.__PREFIX___kafka_queue_unsettled(delivery) u) THEN
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_release(delivery, expired, NULL);
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_release(delivery, expired, NULL, 'timeout', NULL);
     ELSE
         IF NOT isempty(expired) THEN
-            PERFORM __SCHEMA__.__PREFIX___kafka_queue_release(delivery, __SCHEMA__.__PREFIX___kafka_queue_mark_expired(delivery, expired, at), NULL);
+            PERFORM __SCHEMA__.__PREFIX___kafka_queue_release(delivery, __SCHEMA__.__PREFIX___kafka_queue_mark_expired(delivery, expired, at), NULL, 'timeout', NULL);
         END IF;
         IF is_exclusive IS NOT TRUE OR NOT isempty((SELECT u.seqs FROM __SCHEMA__.__PREFIX___kafka_queue_unsettled(delivery) u)) THEN
             -- Each attempt costs a lock timeout per record, so the next one is delayed unless no transaction uses the delivery.

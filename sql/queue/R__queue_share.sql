@@ -39,7 +39,7 @@ BEGIN
                        m.priority = 5 AND m.kafka_deliver_at IS NULL OR coalesce(m.kafka_flags & {FLAG_BATCH|FLAG_ABORTED} = {FLAG_BATCH}, false) AS is_plain,
                        __SCHEMA__.__PREFIX___kafka_queue_row_bytes(m, false) AS bytes
                   FROM __SCHEMA__.__PREFIX___message m WHERE m.topic_id = $3 AND m.partition_id = chosen AND m.enqueue_seq > state.after_seq
-                   AND m.enqueued_at <= statement_timestamp()
+                   AND m.enqueued_at BETWEEN __SCHEMA__.__PREFIX___kafka_queue_recent_start() AND statement_timestamp()
                  ORDER BY m.enqueue_seq LIMIT max_records) m
          WHERE m.after_seq < state.after_seq + max_records
            AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_transaction_partition p WHERE p.topic_id = $3 AND p.partition_id = chosen)
@@ -60,7 +60,7 @@ BEGIN
         END IF;
     END;
 
-    SELECT t AS topic, __SCHEMA__.__PREFIX___kafka_queue_has_priorities(t) AS has_priorities,
+    SELECT t AS topic,
            EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = grp AND q.topic_id = t.id AND q.partition_id = -1) AS is_registered,
            EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_group g WHERE g.group_id = grp AND g.protocol_type <> 'share') AS has_other_type
       INTO source FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = $3 AND t.kafka_deleted_at IS NULL;
@@ -76,7 +76,7 @@ BEGIN
     END IF;
     RETURN QUERY
     SELECT a.partition_id, lower(r) - 1, upper(r) - 2, a.delivery_count
-      FROM __SCHEMA__.__PREFIX___kafka_queue_acquire(grp, source.topic, source.has_priorities, partitions, max_records, greatest(max_bytes, 1),
+      FROM __SCHEMA__.__PREFIX___kafka_queue_acquire(grp, source.topic, partitions, max_records, greatest(max_bytes, 1),
                lock_ms * interval '1 millisecond', member, max_locks, is_read_committed, whole_batches, first_offset IS NULL) a, unnest(a.seqs) r
      ORDER BY 1, 2;
 END

@@ -11,15 +11,25 @@ LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
     SELECT hashtextextended('__SCHEMA__.__PREFIX___' || $1, $2 * 8192 + $3) | (1::bigint << 63)
 $$;
 
--- step: the number of records in a set
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_size(seqs int8multirange)
-RETURNS bigint
+-- step: the first records of a set
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_first(seqs int8multirange, records bigint)
+RETURNS int8multirange
 LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE AS $$
+DECLARE
+    part int8range;
 BEGIN
-    IF seqs @> range_merge(seqs) THEN
-        RETURN coalesce(upper(seqs) - lower(seqs), 0);
+    IF upper(seqs) - lower(seqs) <= records THEN
+        RETURN seqs;
+    ELSIF seqs @> int8range(lower(seqs), lower(seqs) + records) THEN
+        RETURN int8multirange(int8range(lower(seqs), lower(seqs) + records));
     END IF;
-    RETURN (SELECT sum(upper(r) - lower(r)) FROM unnest(seqs) r);
+    FOR part IN SELECT unnest(seqs) LOOP
+        IF upper(part) - lower(part) >= records THEN
+            RETURN seqs * int8multirange(int8range(NULL, lower(part) + records));
+        END IF;
+        records := records - (upper(part) - lower(part));
+    END LOOP;
+    RETURN seqs;
 END
 $$;
 
@@ -47,6 +57,20 @@ LANGUAGE sql STABLE AS $$
             OFFSET 0) merged
 $$;
 
+-- step: the settings of a group that restrict acquisitions
+-- max_in_flight is NULL if there is no limit. is_paused refers to the given topic.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_rules(consumer_group text, topic_name text,
+    OUT is_ordered boolean, OUT is_paused boolean, OUT max_in_flight int)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    stored CONSTANT jsonb := (SELECT c.configs FROM __SCHEMA__.__PREFIX___kafka_config c WHERE c.resource_type = 'group' AND c.resource_name = $1);
+BEGIN
+    is_ordered := lower(btrim(stored->>'pgqueue.order')) = 'key' IS TRUE;
+    is_paused := string_to_array(replace(stored->>'pgqueue.paused.topics', ' ', ''), ',') && ARRAY['*', topic_name] IS TRUE;
+    max_in_flight := substring(stored->>'pgqueue.max.in.flight' FROM '^[+]?0*([1-9][0-9]{0,8})$');
+END
+$$;
+
 -- step: the current version of a state row
 -- With the values of kafka_queue_publication, which is read only if the caller uses them.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_current(queue_id bigint)
@@ -57,6 +81,21 @@ LANGUAGE sql STABLE AS $$
            s.is_dirty AND s.version IS DISTINCT FROM (SELECT p.swept_version FROM __SCHEMA__.__PREFIX___kafka_queue_publication p WHERE p.queue_id = $1),
            s.is_handed_over, s.cursors, s.deliveries, s.band_times
       FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_state s WHERE s.queue_id = $1 ORDER BY s.generation DESC LIMIT 1) s
+$$;
+
+-- step: the position of a group in a partition
+-- Always one row. is_current is false if the queue does not exist, or if only consumer_offset is valid.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_cursors(grp text, topic bigint, partition int)
+RETURNS TABLE (queue_id bigint, is_current boolean, cursors bigint[], committed bigint, deliveries bigint[])
+LANGUAGE sql STABLE AS $$
+    SELECT s.queue_id, c.is_current,
+           CASE WHEN c.is_current THEN s.cursors ELSE array_fill(coalesce(o.offset_value, 0), ARRAY[10]) END,
+           coalesce(o.offset_value, 0), s.deliveries
+      FROM (SELECT) one
+      LEFT JOIN LATERAL (SELECT s.queue_id, s.is_handed_over, s.published_seq, s.cursors, s.deliveries FROM __SCHEMA__.__PREFIX___kafka_queue q, __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s
+                          WHERE q.consumer_group = $1 AND q.topic_id = $2 AND q.partition_id = $3 OFFSET 0) s ON true
+      LEFT JOIN __SCHEMA__.__PREFIX___consumer_offset o ON o.consumer_group = $1 AND o.topic_id = $2 AND o.partition_id = $3
+     CROSS JOIN LATERAL (SELECT s.is_handed_over IS FALSE AND o.offset_value < s.published_seq IS NOT TRUE AS is_current) c
 $$;
 
 -- step: writing a state row
@@ -71,6 +110,20 @@ BEGIN
            is_handed_over = state.is_handed_over, cursors = state.cursors, deliveries = state.deliveries,
            band_times = state.band_times
      WHERE s.queue_id = state.queue_id AND s.generation = state.generation;
+END
+$$;
+
+-- step: invalidating the state that an acquisition has read without the lock
+-- The caller holds the queue's lock. Stops the fast path, and a transaction with an older snapshot.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_touch(queue_id bigint)
+RETURNS void
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    state __SCHEMA__.__PREFIX___kafka_queue_state;
+BEGIN
+    SELECT * INTO state FROM __SCHEMA__.__PREFIX___kafka_queue_current($1);
+    state.is_dirty := NOT state.is_handed_over;
+    PERFORM __SCHEMA__.__PREFIX___kafka_queue_save(state);
 END
 $$;
 
@@ -104,54 +157,72 @@ BEGIN
 END
 $$;
 
--- step: the offsets that a queue reader can see (queues.md section 1)
--- start_seq is the first, and end_seq follows the last.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_bounds(topic_id bigint, partition_id int, stops_at_open boolean)
-RETURNS TABLE (start_seq bigint, end_seq bigint)
-LANGUAGE sql STABLE AS $$
-    SELECT e.noted_start_seq,
-           least(e.next_seq, (SELECT min(p.first_seq) FROM __SCHEMA__.__PREFIX___kafka_transaction_partition p
-                               WHERE $3 AND p.topic_id = $1 AND p.partition_id = $2))
-      FROM __SCHEMA__.__PREFIX___kafka_log_end($1, $2) e
-$$;
-
 -- step: the first record of a priority other than 5 after a cursor
 -- The conditions and the order match only the dequeue index, in either schema profile.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_next_of_priority(topic_id bigint, partition_id int, priority int, after_seq bigint)
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_next_of_priority(
+    topic_id bigint, partition_id int, priority int, after_seq bigint, since timestamptz)
 RETURNS TABLE (seq bigint)
 LANGUAGE sql STABLE AS $$
     SELECT m.enqueue_seq FROM __SCHEMA__.__PREFIX___message m
      WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.priority <> 5 AND m.priority BETWEEN $3 AND $3 AND m.enqueue_seq > $4
+       AND m.enqueued_at >= $5
      ORDER BY m.priority, m.enqueue_seq LIMIT 1
 $$;
 
+-- step: the first record of a backlog
+-- Returns end_seq if there is none before it. The result can be too low if many records of other priorities come first.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_backlog_start(layout __SCHEMA__.__PREFIX___kafka_queue_layout, cursors bigint[], start_seq bigint, end_seq bigint)
+RETURNS bigint
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    after_seq bigint;
+    lane      int;
+    since     timestamptz;
+    until     timestamptz;
+    first     record;
+BEGIN
+    FOR lane IN SELECT DISTINCT p.priority
+                  FROM __SCHEMA__.__PREFIX___kafka_queue_last_of_priorities(layout.topic_id, layout.partition_id, layout.partition_id, layout.token, layout.recent_from, 'infinity') p
+                 WHERE p.last_seq > greatest(cursors[p.priority + 1], start_seq - 1) LOOP
+        after_seq := greatest(cursors[lane + 1], start_seq - 1);
+        since := __SCHEMA__.__PREFIX___kafka_queue_since(layout, after_seq + 1, lane);
+        end_seq := least(end_seq, (SELECT n.seq FROM __SCHEMA__.__PREFIX___kafka_queue_next_of_priority(layout.topic_id, layout.partition_id, lane, after_seq, since) n));
+    END LOOP;
+    after_seq := greatest(cursors[6], start_seq - 1);
+    since := __SCHEMA__.__PREFIX___kafka_queue_since(layout, after_seq + 1, 5);
+    until := __SCHEMA__.__PREFIX___kafka_queue_until(layout, after_seq + 1);
+    WHILE after_seq + 1 < end_seq LOOP
+        SELECT greatest(after_seq, m.enqueue_seq - __SCHEMA__.__PREFIX___kafka_row_records(m.kafka_flags, m.kafka_batch_records)) + 1 AS seq, m.number INTO first
+          FROM (SELECT m.enqueue_seq, m.kafka_flags, m.kafka_batch_records, m.priority, row_number() OVER (ORDER BY m.enqueue_seq ROWS UNBOUNDED PRECEDING) AS number
+                  FROM __SCHEMA__.__PREFIX___message m
+                 WHERE m.topic_id = layout.topic_id AND m.partition_id = layout.partition_id AND m.enqueue_seq > after_seq
+                   AND m.enqueued_at >= since AND m.enqueued_at < until) m
+         WHERE m.priority + 0 = 5 OR m.kafka_flags & {FLAG_BATCH} <> 0 OR m.enqueue_seq >= end_seq OR m.number > 20000 LIMIT 1;
+        IF until = 'infinity' OR first.seq = after_seq + first.number THEN
+            RETURN least(end_seq, first.seq);
+        END IF;
+        until := 'infinity';
+    END LOOP;
+    RETURN end_seq;
+END
+$$;
+
 -- step: the start offset of a queue
--- Every record up to the returned seq is accepted or dead. STABLE, so that one snapshot covers deliveries and waiting records.
+-- Every record up to the returned seq is accepted, dead or below the log start. STABLE, so that one snapshot covers deliveries and
+-- waiting records.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_finished_seq(queue __SCHEMA__.__PREFIX___kafka_queue, state __SCHEMA__.__PREFIX___kafka_queue_state)
 RETURNS bigint
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
-    log        record;
+    log        CONSTANT record := __SCHEMA__.__PREFIX___kafka_queue_log(queue.topic_id, queue.partition_id, false);
     unfinished bigint;
 BEGIN
-    SELECT e.noted_start_seq AS start_seq, e.next_seq INTO log FROM __SCHEMA__.__PREFIX___kafka_log_end(queue.topic_id, queue.partition_id) e;
     SELECT least(
-        greatest(log.next_seq, state.cursors[6] + 1),
+        greatest(log.end_seq, state.cursors[6] + 1),
         (SELECT min(lower(u.seqs)) FROM __SCHEMA__.__PREFIX___kafka_queue_deliveries(queue.id, state.deliveries) d, __SCHEMA__.__PREFIX___kafka_queue_unsettled(d) u),
-        (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = queue.id ORDER BY w.first_seq LIMIT 1),
-        (SELECT min(n.seq) FROM unnest('{0,1,2,3,4,6,7,8,9}'::int[]) p,
-                __SCHEMA__.__PREFIX___kafka_queue_next_of_priority(queue.topic_id, queue.partition_id, p, greatest(state.cursors[p + 1], log.start_seq - 1)) n))
+        (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = queue.id ORDER BY w.first_seq LIMIT 1))
       INTO unfinished;
-    IF state.cursors[6] + 1 < unfinished THEN
-        unfinished := least(unfinished, (
-            SELECT greatest(state.cursors[6], m.enqueue_seq - __SCHEMA__.__PREFIX___kafka_row_records(m.kafka_flags, m.kafka_batch_records)) + 1
-              FROM __SCHEMA__.__PREFIX___message m
-             WHERE m.topic_id = queue.topic_id AND m.partition_id = queue.partition_id
-               AND m.enqueue_seq > greatest(state.cursors[6], log.start_seq - 1)
-               AND (m.priority + 0 = 5 OR m.kafka_flags & {FLAG_BATCH} <> 0 OR m.enqueue_seq >= unfinished)
-             ORDER BY m.enqueue_seq LIMIT 1));
-    END IF;
-    RETURN greatest(unfinished, log.start_seq) - 1;
+    RETURN greatest(__SCHEMA__.__PREFIX___kafka_queue_backlog_start(log.layout, state.cursors, log.start_seq, unfinished), log.start_seq) - 1;
 END
 $$;
 
@@ -162,6 +233,7 @@ RETURNS void
 LANGUAGE sql VOLATILE AS $$
     DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_delivery d WHERE d.queue_id = $1;
     DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r WHERE r.queue_id = $1;
+    DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_key k WHERE k.queue_id = $1;
     DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = $1;
 $$;
 
@@ -188,6 +260,7 @@ BEGIN
         DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_receipt WHERE ctid = ANY (ARRAY(
             SELECT r.ctid FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r WHERE r.queue_id = OLD.id FOR UPDATE SKIP LOCKED));
         DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = OLD.id;
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_key k WHERE k.queue_id = OLD.id;
     END IF;
     DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_publication p WHERE p.queue_id = OLD.id;
     DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_dead d WHERE d.queue_id = OLD.id;

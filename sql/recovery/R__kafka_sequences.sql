@@ -66,13 +66,16 @@ BEGIN
             highest := greatest((SELECT max(id) FROM __SCHEMA__.__PREFIX___topic),
                                 (SELECT max(topic_id) FROM __SCHEMA__.__PREFIX___kafka_deleted_topic),
                                 (SELECT max(topic_id) FROM __SCHEMA__.__PREFIX___kafka_outbox_commit),
+                                (SELECT max(topic_id) FROM __SCHEMA__.__PREFIX___kafka_job), (SELECT max(topic_id) FROM __SCHEMA__.__PREFIX___kafka_unique_key),
                                 (SELECT max(topic_id) FROM __SCHEMA__.__PREFIX___kafka_epoch_start));
         ELSIF table_name = 'message' THEN
             -- While the index on id is being built, max(id) would scan the table.
             CONTINUE WHEN EXISTS (SELECT FROM pg_index WHERE NOT indisvalid
                                      AND indexrelid = to_regclass('__SCHEMA__.idx___PREFIX___message_id'));
             highest := greatest((SELECT max(id) FROM __SCHEMA__.__PREFIX___message),
-                                (SELECT max(commit_order) FROM __SCHEMA__.__PREFIX___kafka_outbox_commit));
+                                (SELECT max(commit_order) FROM __SCHEMA__.__PREFIX___kafka_outbox_commit),
+                                (SELECT max(job_id) FROM __SCHEMA__.__PREFIX___kafka_outbox), (SELECT max(id) FROM __SCHEMA__.__PREFIX___kafka_job),
+                                (SELECT max(job_id) FROM __SCHEMA__.__PREFIX___kafka_unique_key));
         ELSE
             EXECUTE format('SELECT max(id) FROM __SCHEMA__.__PREFIX___%s', table_name) INTO highest;
         END IF;

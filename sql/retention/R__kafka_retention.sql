@@ -4,42 +4,6 @@
 --
 -- No function here asks for the time: the caller says it.
 
--- step: time partitions of message
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_time_partitions()
-RETURNS TABLE (relation regclass, lower_at timestamptz, upper_at timestamptz)
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-SET datestyle = ISO
-AS $$
-    SELECT child.oid::regclass,
-           coalesce(substring(bound FROM 'FROM [(]''([^'']*)''[)]')::timestamptz, '-infinity'),
-           coalesce(substring(bound FROM 'TO [(]''([^'']*)''[)]')::timestamptz, 'infinity')
-      FROM pg_inherits i
-      JOIN pg_class child ON child.oid = i.inhrelid
-     CROSS JOIN LATERAL pg_get_expr(child.relpartbound, child.oid) AS bound
-     WHERE i.inhparent = '__SCHEMA__.__PREFIX___message'::regclass AND bound <> 'DEFAULT'
-$$;
-
--- step: ranges of time that are kept apart
--- Each time partition, and each gap that a default partition fills. A statement on message with one of these as constants
--- opens one table, where one without opens hundreds; and it needs no rights on the time partitions.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_time_ranges()
-RETURNS TABLE (lower_at timestamptz, upper_at timestamptz)
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
-    WITH part AS MATERIALIZED (SELECT p.lower_at, p.upper_at FROM __SCHEMA__.__PREFIX___kafka_time_partitions() p)
-    SELECT * FROM part
-     UNION ALL
-    SELECT gap.lower_at, gap.upper_at
-      FROM (SELECT edge.upper_at AS lower_at,
-                   lead(edge.lower_at, 1, 'infinity') OVER (ORDER BY edge.lower_at, edge.upper_at) AS upper_at
-              FROM (SELECT * FROM part UNION ALL SELECT '-infinity', '-infinity') edge) gap
-     WHERE gap.lower_at < gap.upper_at
-       AND (SELECT partdefid <> 0 FROM pg_partitioned_table WHERE partrelid = '__SCHEMA__.__PREFIX___message'::regclass)
-     ORDER BY lower_at
-$$;
-
 -- step: what each topic keeps
 -- retention_max_age_seconds and retention.ms are one fact: while they agree, the one in milliseconds is the more exact;
 -- where SQL has changed the column, the column counts. in_batches: expired rows are deleted one by one. Otherwise they go
@@ -139,7 +103,8 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_slowest_group(topic bigin
 RETURNS TABLE (seq bigint, furthest bigint)
 LANGUAGE sql STABLE AS $$
     -- A client may have committed the highest number that there is.
-    SELECT least(min(coalesce(o.offset_value, 0)), 9223372036854775806) + 1, max(coalesce(o.offset_value, 0))
+    SELECT least(min(greatest(o.offset_value, 0, __SCHEMA__.__PREFIX___kafka_queue_passable_seq(r.consumer_group, topic, partition))), 9223372036854775806) + 1,
+           max(coalesce(o.offset_value, 0))
       FROM __SCHEMA__.__PREFIX___consumer_registration r
       LEFT JOIN __SCHEMA__.__PREFIX___consumer_offset o ON o.consumer_group = r.consumer_group
            AND o.topic_id = topic AND o.partition_id = partition
@@ -191,7 +156,7 @@ BEGIN
     SELECT k.id FROM generate_series(first_partition, last_partition) AS k(id)
       LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition p ON p.topic_id = topic AND p.partition_id = k.id
      WHERE p.retention_deferred OR (rules->>'is_aggressive')::boolean AND (
-           SELECT least(s.seq - 1, coalesce(s.furthest, 0)) >= coalesce(p.log_start_seq, 1)
+           SELECT s.furthest IS NOT NULL AND s.seq > coalesce(p.log_start_seq, 1)
              FROM __SCHEMA__.__PREFIX___kafka_slowest_group(topic, k.id) s);
 END
 $$;
@@ -338,13 +303,28 @@ DECLARE
     in_batches CONSTANT boolean := rules->>'in_batches';
     is_current boolean;
     planned    record;
+    allowed    bigint;
 BEGIN
+    PERFORM __SCHEMA__.__PREFIX___kafka_queue_expire_retained(topic, p.id, at, at - coalesce((rules->>'max_age')::interval, __SCHEMA__.__PREFIX___kafka_queue_default_age()))
+       FROM generate_series(first_partition, last_partition) p(id)
+      WHERE EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_retained k WHERE k.topic_id = topic)
+        AND rules->>'fingerprint' = (SELECT __SCHEMA__.__PREFIX___kafka_policy_fingerprint(topic));
     FOR planned IN SELECT p.*, p.retained_seq > p.log_start_seq AS moves
                      FROM __SCHEMA__.__PREFIX___kafka_retention_plan(at, floor, rules, first_partition, last_partition) p LOOP
         -- The policy may have changed since the round began.
         is_current := coalesce(is_current, rules->>'fingerprint' = __SCHEMA__.__PREFIX___kafka_policy_fingerprint(topic));
         IF NOT is_current THEN
             RETURN;
+        ELSIF planned.moves THEN
+            allowed := __SCHEMA__.__PREFIX___kafka_queue_retain(
+                topic, planned.partition_id, planned.log_start_seq, planned.retained_seq, at, (rules->>'max_age')::interval, planned.reason);
+            IF allowed < planned.retained_seq THEN
+                planned.retained_seq := allowed;
+                planned.moves := allowed > planned.log_start_seq;
+                planned.stays := true;
+                planned.is_deferred := true;
+                planned.measured_seq := NULL;
+            END IF;
         END IF;
         INSERT INTO __SCHEMA__.__PREFIX___kafka_partition AS k (topic_id, partition_id, next_seq, log_start_seq, delete_before_seq,
             retention_deferred, measured_seq, measured_bytes, measured_payload_bytes, measured_records)
@@ -421,9 +401,11 @@ BEGIN
                                                FROM __SCHEMA__.__PREFIX___message m
                                               WHERE m.topic_id = k.topic_id AND m.partition_id = k.partition_id
                                                 AND m.enqueue_seq > k.deleted_seq AND m.enqueue_seq < k.delete_before_seq
-                                                AND %s
+                                                AND %s AND (NOT $2 OR NOT (SELECT r.is_retained FROM __SCHEMA__.__PREFIX___kafka_queue_retains_row(
+                                                    m.topic_id, m.partition_id, m.enqueue_seq, m.kafka_flags, m.kafka_batch_records) r))
                                               ORDER BY m.enqueue_seq LIMIT $1) m
-                         WHERE k.delete_before_seq IS NOT NULL LIMIT $1) m', part.rows) INTO gone USING most - deleted;
+                         WHERE k.delete_before_seq IS NOT NULL LIMIT $1) m', part.rows)
+               INTO gone USING most - deleted, EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_retained);
             -- All at once, or topic by topic if a trigger or a foreign key of the database's owner keeps some.
             FOR these IN SELECT NULL::bigint AS topic, gone.ids, gone.ctids, gone.relations WHERE gone.ids IS NOT NULL
                           UNION ALL (SELECT g.topic, array_agg(g.id), array_agg(g.ctid), array_agg(g.relation)
@@ -591,6 +573,8 @@ BEGIN
     -- A long transaction may have a row in it that is not to be seen yet.
     EXECUTE format('LOCK TABLE %s IN SHARE ROW EXCLUSIVE MODE', time_partition);
     IF NOT __SCHEMA__.__PREFIX___kafka_is_expired(time_partition) THEN
+        RETURN NULL;
+    ELSIF NOT __SCHEMA__.__PREFIX___kafka_queue_move_retained(old.lower_at, old.upper_at) THEN
         RETURN NULL;
     END IF;
     -- Most partitions have later rows in the next time partitions already; to look into all takes long.

@@ -268,7 +268,13 @@ impl Scrape {
         let ages = queues().map(|queue| {
             ([("consumergroup", queue.group.as_str()), ("topic", &queue.topic)], queue.oldest_age.as_secs_f64())
         });
-        text.gauge(defs::QUEUE_OLDEST_SECONDS, ages)
+        text.gauge(defs::QUEUE_OLDEST_SECONDS, ages)?;
+        let series = |count: fn(&store::QueueDepth) -> u64| {
+            queues()
+                .map(move |queue| ([("consumergroup", queue.group.as_str()), ("topic", &queue.topic)], count(queue)))
+        };
+        text.gauge(defs::QUEUE_OUTBOX_RECORDS, series(|queue| queue.outbox.unsigned_abs()))?;
+        text.counter(defs::QUEUE_EXPIRED_RECORDS, series(|queue| queue.expired.unsigned_abs()))
     }
 
     /// Under the names that clients have for them, beside which those of the gateway stay what they are.

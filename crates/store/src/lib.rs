@@ -58,7 +58,7 @@ pub use offset::{Offset, Seq};
 pub use partition::PartitionKey;
 pub use queue::{
     AcknowledgeError, AcknowledgeType, Acknowledgements, AcquireRequest, AcquiredRun, DeadRecord, Exchanged,
-    PendingDeadLetters, QueueDepth, QueueSweeper, Queues, Redrive, RedriveRequest, Redriven, ShareMember,
+    PendingDeadLetters, QueueDepth, QueueSweeper, QueueUpkeep, Queues, Redrive, RedriveRequest, Redriven, ShareMember,
     SharePosition, StartOffset, WakeUps,
 };
 pub use record::{MAX_PRIORITY, PayloadCompression, STORAGE_FORMAT, Schedule, Scheduling, StorageFormat};

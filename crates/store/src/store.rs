@@ -23,7 +23,7 @@ use crate::{
     log::{Log, LogEnd},
     offset::Offset,
     partition::PartitionKey,
-    queue::{PendingDeadLetters, QueueSweeper, Queues, Redrive, WakeUps},
+    queue::{PendingDeadLetters, QueueSweeper, QueueUpkeep, Queues, Redrive, WakeUps},
     recovery::Recovery,
     registry::RegistryTables,
     replicas::Replicas,
@@ -41,6 +41,7 @@ pub struct Store {
     pub groups: Groups,
     pub queues: Queues,
     pub queue_sweeper: QueueSweeper,
+    pub queue_upkeep: QueueUpkeep,
     pub pending_dead_letters: PendingDeadLetters,
     pub redrive: Redrive,
     pub wake_ups: WakeUps,
@@ -97,6 +98,7 @@ impl Store {
         let conversion = Conversion::new(db.clone());
         Ok(Store {
             queue_sweeper: QueueSweeper::new(db.clone()),
+            queue_upkeep: QueueUpkeep::new(db.clone(), log.clone(), locator.clone()),
             pending_dead_letters: PendingDeadLetters::new(db.clone()),
             redrive: Redrive::new(db.clone()),
             wake_ups: WakeUps::new(db.clone(), log.clone()),

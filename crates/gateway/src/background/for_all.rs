@@ -20,7 +20,7 @@ use crate::{
 
 const SLOT: i32 = 0;
 
-pub(super) const FOR_ALL: [Periodic<Shared>; 13] = [
+pub(super) const FOR_ALL: [Periodic<Shared>; 16] = [
     Periodic {
         name: "maintain the time partitions",
         // A look costs little, and without a time partition for now nothing can be written.
@@ -120,7 +120,35 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 13] = [
         wake: never,
         run: |shared| Box::pin(purge_dead_records(shared)),
     },
+    Periodic {
+        name: "publish the scheduled jobs that are due",
+        period: |shared| Duration::from_millis(if shared.store.wake_ups.may_have_queues() { 250 } else { 2_000 }),
+        turn: slot_is_owned,
+        wake: never,
+        run: |shared| Box::pin(async move { shared.store.queue_upkeep.send_due_jobs().await.map(|()| Next::InTime) }),
+    },
+    Periodic {
+        name: "merge the record counts of queues and delete expired unique keys",
+        period: |_| Duration::from_secs(5),
+        turn: slot_is_owned,
+        wake: never,
+        run: |shared| Box::pin(async move { shared.store.queue_upkeep.compact().await.map(|()| Next::InTime) }),
+    },
+    Periodic {
+        name: "locate the records of queues in the time partitions",
+        period: |_| Duration::from_secs(2),
+        turn: slot_is_owned,
+        wake: never,
+        run: |shared| Box::pin(refresh_queue_layouts(shared)),
+    },
 ];
+
+async fn refresh_queue_layouts(shared: Arc<Shared>) -> Result<Next, StoreError> {
+    if shared.store.wake_ups.may_have_queues() {
+        shared.store.queue_upkeep.refresh_layouts().await?;
+    }
+    Ok(Next::InTime)
+}
 
 async fn sweep_queues(shared: Arc<Shared>) -> Result<Next, StoreError> {
     if shared.store.wake_ups.may_have_queues() {
@@ -162,6 +190,7 @@ async fn apply_retention(shared: Arc<Shared>) -> Result<Next, StoreError> {
     if shared.config.maintenance.maintenance == Switch::Off {
         return Ok(Next::InTime);
     }
+    let expired_before = shared.store.queue_upkeep.expired().await?;
     let removed = shared.store.apply_retention().await;
     for partition in &removed.time_partitions {
         info!(%partition, "time partition dropped");
@@ -169,6 +198,19 @@ async fn apply_retention(shared: Arc<Shared>) -> Result<Next, StoreError> {
     if !removed.records.is_empty() || removed.rows + removed.superseded > 0 {
         let (partitions, rows, superseded) = (removed.records.len(), removed.rows, removed.superseded);
         debug!(partitions, rows, superseded, "retention applied");
+    }
+    for (queue, total) in shared.store.queue_upkeep.expired().await? {
+        let records = total - expired_before.get(&queue).unwrap_or(&0);
+        if records > 0 {
+            let (group, topic) = queue;
+            warn!(
+                group,
+                topic,
+                records,
+                "retention removed records that a queue had not finished; add workers, raise the topic's retention \
+                 limits, or delete the group if it is unused"
+            );
+        }
     }
     removed.complete().map(|_| Next::InTime)
 }

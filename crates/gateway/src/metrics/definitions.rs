@@ -121,6 +121,10 @@ metrics! {
              in_flight, delayed or dead)";
         QUEUE_OLDEST_SECONDS: Gauge, "pgqueue_gateway_queue_oldest_seconds", ["consumergroup", "topic"],
             "Time since the oldest ready record was stored or its initial delay ended; 0 if no record is ready";
+        QUEUE_OUTBOX_RECORDS: Gauge, "pgqueue_gateway_queue_outbox_records", ["consumergroup", "topic"],
+            "Records that SQL has sent to the queue's topic and that no gateway has appended yet";
+        QUEUE_EXPIRED_RECORDS: Counter, "pgqueue_gateway_queue_expired_records", ["consumergroup", "topic"],
+            "Records that retention removed before the group had finished them";
     }
     "PostgreSQL connections and metric queries" {
         POOL_CONNECTIONS: Gauge, "pgqueue_gateway_pool_connections", ["pool", "state"],

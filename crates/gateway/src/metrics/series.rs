@@ -75,6 +75,8 @@ impl Series for QueueDepth {
             in_flight: self.in_flight + other.in_flight,
             delayed: self.delayed + other.delayed,
             dead: self.dead + other.dead,
+            outbox: self.outbox + other.outbox,
+            expired: self.expired + other.expired,
             oldest_age: self.oldest_age.max(other.oldest_age),
         }
     }

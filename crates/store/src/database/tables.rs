@@ -15,6 +15,8 @@ macro_rules! tables {
             pub kafka_producer_index: String,
             /// The same of the index that finds a message by its id, where there is no primary key.
             pub message_id_index: String,
+            /// Unqualified name of the index of delayed records.
+            pub delayed_index: String,
             $($(#[$doc])* pub $name: String,)+
         }
 
@@ -25,6 +27,7 @@ macro_rules! tables {
                     prefix: prefix.to_owned(),
                     kafka_producer_index: format!("idx_{prefix}_message_kafka_producer"),
                     message_id_index: format!("idx_{prefix}_message_id"),
+                    delayed_index: format!("idx_{prefix}_message_kafka_delayed"),
                     $($name: format!("\"{schema}\".{prefix}_{}", stringify!($name)),)+
                 }
             }
@@ -78,6 +81,9 @@ tables! {
     kafka_queue_receipt,
     kafka_queue_waiting,
     kafka_queue_dead,
+    kafka_queue_count,
+    kafka_queue_retained,
+    kafka_unique_key,
     kafka_schema_context,
     kafka_schema,
     kafka_schema_version,
@@ -153,8 +159,11 @@ tables! {
     kafka_share_release,
     // Views and functions for the upkeep of queues.
     kafka_queue_lag,
-    kafka_queue_position,
-    kafka_queue_range,
+    kafka_queue_depth,
+    kafka_queue_stale_layouts,
+    kafka_queue_refresh_layouts,
+    kafka_queue_merge_counts,
+    kafka_send_due_jobs,
     kafka_queue_unswept,
     kafka_queue_sweep,
     kafka_queue_rows,

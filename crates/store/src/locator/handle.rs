@@ -147,6 +147,12 @@ impl Locator {
         Ok(Verifier(self.observe(&statements.sample().fetch_all(connection).await?)?.0))
     }
 
+    /// The horizon of snapshots that are taken after this call. `None` until the transactions of an earlier call have ended.
+    pub(crate) async fn horizon(&self, connection: &mut PgConnection) -> Result<Option<Horizon>, StoreError> {
+        let statement = self.statements(Variant::ALL_TIME).checked_sample().bind(None::<Timestamp>);
+        Ok(self.observe(&statement.fetch_all(connection).await?)?.1)
+    }
+
     fn store_layouts(&self, partitions: &[PartitionKey], rows: &[PgRow]) -> Result<Vec<Arc<Layout>>, StoreError> {
         let (_, horizon) = self.observe(rows)?;
         let Some(first_row) = rows.first() else { return Ok(Vec::new()) };

@@ -71,6 +71,15 @@ impl Layout {
         }
     }
 
+    /// The same for a range that may include retained records below the log start (queues.md section 7).
+    pub(crate) fn bounds_with_retained(&self, seqs: &Range<Seq>) -> TimeBounds {
+        if self.parts.first().is_some_and(|first| first.seqs.start <= seqs.start) {
+            self.bounds(seqs)
+        } else {
+            TimeBounds::ANY
+        }
+    }
+
     /// Bounds for the first records from `seq` on.
     pub(crate) fn bounds_from(&self, seq: Seq) -> TimeBounds {
         self.bounds(&self.head(seq..Seq::MAX, 1))

@@ -54,6 +54,9 @@ statements! {
     /// → only the sample.
     sample: "WITH {sample} SELECT * FROM sample";
 
+    /// ($1 null) → the same, from a plan that depends on every time partition and reads none.
+    checked_sample: "WITH {sample} SELECT * FROM sample WHERE NOT EXISTS (SELECT FROM {message} m WHERE m.enqueued_at = $1)";
+
     /// ($1 topic IDs, $2 partition IDs) → the checkpoint, first row and last row of each log, and message_tables.
     all_ends: "WITH {sample} SELECT sample.*, {message_tables} AS message_tables, {checkpoint}, first.*, last.* \
         FROM sample, unnest($1::bigint[], $2::int[]) AS k(topic_id, partition_id) {join_checkpoint} \
@@ -76,13 +79,14 @@ statements! {
           ORDER BY m.enqueue_seq LIMIT 1) first ON true";
 
     /// ($1 topic IDs, $2 partition IDs) → message_tables, current_from and current_until: the current time partition, and for
-    /// each time partition with rows of a log: topic_id, partition_id, lower_at, upper_at, first_seq, last_seq. A single
-    /// row with a NULL topic_id means that there are none.
+    /// each time partition with rows from a log's start on: topic_id, partition_id, lower_at, upper_at, first_seq, last_seq. A
+    /// single row with a NULL topic_id means that there are none.
     layouts: "WITH {sample}, ranges AS MATERIALIZED (SELECT * FROM {kafka_time_ranges}()), \
           parts AS MATERIALIZED (SELECT k.*, r.*, first.seq AS first_seq, last.seq AS last_seq \
-            FROM unnest($1::bigint[], $2::int[]) AS k(topic_id, partition_id) CROSS JOIN ranges r \
+            FROM unnest($1::bigint[], $2::int[]) AS k(topic_id, partition_id) {join_checkpoint} CROSS JOIN ranges r \
             CROSS JOIN LATERAL (SELECT {first_seq} AS seq FROM {message} m \
               WHERE m.topic_id = k.topic_id AND m.partition_id = k.partition_id \
+                AND m.enqueue_seq >= coalesce(p.log_start_seq, 1) \
                 AND m.enqueued_at >= r.lower_at AND m.enqueued_at < r.upper_at ORDER BY m.enqueue_seq LIMIT 1) first \
             CROSS JOIN LATERAL (SELECT m.enqueue_seq AS seq FROM {message} m \
               WHERE m.topic_id = k.topic_id AND m.partition_id = k.partition_id AND m.enqueue_seq >= first.seq \

@@ -13,8 +13,10 @@ use crate::{
 statements! {
     pub(super) struct DepthStatements;
 
-    /// ($1 groups) → consumer_group, topic_name, ready, in_flight, delayed, dead, oldest_seconds.
-    depths: include_str!("depths.sql");
+    /// ($1 groups) → the fields of a `QueueDepth`. Reads at most 1,000 backlog rows per partition and priority.
+    depths: "SELECT consumer_group, topic AS topic_name, ready_estimate AS ready, in_flight, delayed_estimate AS delayed, \
+          dead, outbox_estimate AS outbox, expired, extract(epoch FROM oldest_age)::float8 AS oldest_seconds \
+        FROM {kafka_queue_depth} WHERE consumer_group = ANY ($1) ORDER BY 1, 2";
 }
 
 /// The records of one group in one topic.
@@ -22,11 +24,15 @@ statements! {
 pub struct QueueDepth {
     pub group: String,
     pub topic: String,
-    /// Derived from offsets, so it includes compacted and uncommitted records, and delayed ones deep in the backlog.
+    /// Derived from offsets, so it includes compacted, aborted and delayed records that are deep in the backlog.
     pub ready: i64,
     pub in_flight: i64,
     pub delayed: i64,
     pub dead: i64,
+    /// Records of the topic that SQL has sent and that no gateway has appended yet.
+    pub outbox: i64,
+    /// Records that retention has removed before the group finished them. It only grows.
+    pub expired: i64,
     /// The age of the oldest ready record; zero if there is none.
     pub oldest_age: Duration,
 }
@@ -41,6 +47,8 @@ impl QueueDepth {
             in_flight: row.try_get("in_flight")?,
             delayed: row.try_get("delayed")?,
             dead: row.try_get("dead")?,
+            outbox: row.try_get("outbox")?,
+            expired: row.try_get("expired")?,
             oldest_age: seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok()).unwrap_or_default(),
         })
     }

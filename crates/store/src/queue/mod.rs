@@ -9,6 +9,7 @@ mod readiness;
 mod redrive;
 mod share;
 mod sweep;
+mod upkeep;
 mod wake_ups;
 
 pub use dead_letters::PendingDeadLetters;
@@ -22,4 +23,5 @@ pub use share::{
     SharePosition,
 };
 pub use sweep::QueueSweeper;
+pub use upkeep::QueueUpkeep;
 pub use wake_ups::WakeUps;

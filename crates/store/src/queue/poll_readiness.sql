@@ -1,8 +1,10 @@
--- A group that had no ready record is checked again only after an insert or when a waiting record is due. The subqueries
--- for versions and ends run only for a group that has ready records.
+-- A group that had no ready record is checked again only after an insert, when a waiting record is due, or if an
+-- acknowledgment can make its records ready. The subqueries for versions and ends run only for a group that has ready records.
 WITH readiness AS MATERIALIZED (
     SELECT g.id, g.consumer_group, g.topic_id, t.partition_count, due.latest AS due_at,
            CASE WHEN $2 OR due.latest IS NOT NULL OR g.id NOT IN (SELECT unnest($1::bigint[]))
+                     OR (SELECT c.configs ?| '{pgqueue.order,pgqueue.max.in.flight}' FROM {kafka_config} c
+                          WHERE c.resource_type = 'group' AND c.resource_name = g.consumer_group)
                 THEN {kafka_queue_has_ready}(g.consumer_group, g.topic_id) ELSE false END AS is_ready
       FROM {kafka_queue} g
       JOIN {topic} t ON t.id = g.topic_id AND t.kafka_deleted_at IS NULL

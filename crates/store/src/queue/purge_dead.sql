@@ -17,7 +17,9 @@ WITH examined AS MATERIALIZED (
     DELETE FROM {kafka_queue_dead} d
      WHERE d.queue_id = $1 AND d.seq = ANY (ARRAY(
            SELECT x.seq FROM examined x
-            WHERE NOT EXISTS (SELECT FROM retained r WHERE r.id = x.dead_letter_topic_id AND r.since <= x.dead_at)))
+            WHERE NOT EXISTS (SELECT FROM retained r WHERE r.id = x.dead_letter_topic_id AND r.since <= x.dead_at)
+              AND NOT EXISTS (SELECT FROM {kafka_queue} q JOIN {kafka_queue_retained} k USING (topic_id, partition_id)
+                               WHERE q.id = $1 AND k.seq = x.seq OFFSET 0)))
     RETURNING 1
 )
 SELECT (SELECT max(seq) FROM examined) AS last_seq, (SELECT count(*) FROM deleted) AS deleted

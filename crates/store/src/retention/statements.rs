@@ -27,14 +27,16 @@ statements! {
     /// ($1 topic ids, $2 partition ids, $3 seqs of the first records that stay). An id of message is drawn so that every
     /// gateway looks at the logs of its readers (storage.md D11).
     delete_records: "WITH drawn AS MATERIALIZED (SELECT nextval('{message_id_seq}')) \
-        INSERT INTO {kafka_partition} AS p (topic_id, partition_id, next_seq, log_start_seq, asked_before_seq) \
-        SELECT k.topic_id, k.partition_id, cut.seq, cut.seq, cut.seq \
+        INSERT INTO {kafka_partition} AS p (topic_id, partition_id, next_seq, log_start_seq, asked_before_seq, purged_seq) \
+        SELECT k.topic_id, k.partition_id, cut.seq, cut.seq, cut.seq, cut.seq \
         FROM drawn, unnest($1::bigint[], $2::int[], $3::bigint[]) AS k(topic_id, partition_id, seq) \
         CROSS JOIN LATERAL least(k.seq, {kafka_first_open}(k.topic_id, k.partition_id)) AS cut(seq) \
         JOIN {topic} t ON t.id = k.topic_id AND t.kafka_deleted_at IS NULL ORDER BY k.topic_id, k.partition_id \
         ON CONFLICT (topic_id, partition_id) DO UPDATE SET next_seq = greatest(p.next_seq, excluded.next_seq), \
-          log_start_seq = excluded.log_start_seq, asked_before_seq = excluded.asked_before_seq \
-        WHERE p.log_start_seq < excluded.log_start_seq";
+          log_start_seq = greatest(p.log_start_seq, excluded.log_start_seq), purged_seq = excluded.purged_seq, \
+          asked_before_seq = CASE WHEN p.log_start_seq < excluded.log_start_seq THEN excluded.asked_before_seq \
+                                  ELSE p.asked_before_seq END \
+        WHERE coalesce(p.purged_seq, 1) < excluded.purged_seq";
 
     /// ($1 rows at the most, $2 where to go on, or null) → deleted; position: where to go on, or null.
     delete_expired: "SELECT deleted, position::text FROM {kafka_delete_expired}($1, $2::timestamptz)";

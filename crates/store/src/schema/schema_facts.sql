@@ -1,11 +1,11 @@
--- One row about schema $1, ledger $2, message table $3 and its indexes of producers $4 and of ids $5, all by name and
--- all possibly missing. Needs no privilege on any of them.
+-- One row about schema $1, ledger $2, message table $3 and its indexes of producers $4, of ids $5 and of delayed records $6,
+-- all by name and all possibly missing. Needs no privilege on any of them.
 SELECT current_setting('server_version')          AS server_version,
        current_setting('server_version_num')::int AS server_version_num,
        EXISTS (SELECT FROM pg_namespace WHERE nspname = $1) AS has_schema,
        to_regclass($2) IS NOT NULL AS has_ledger,
-       to_regclass($4) IS NOT NULL AND (primary_key.is_there OR to_regclass($5) IS NOT NULL) AS has_indexes,
-       NOT EXISTS (SELECT FROM pg_index WHERE indexrelid IN (to_regclass($4), to_regclass($5)) AND NOT indisvalid)
+       num_nulls(to_regclass($4), to_regclass($6)) = 0 AND (primary_key.is_there OR to_regclass($5) IS NOT NULL) AS has_indexes,
+       NOT EXISTS (SELECT FROM pg_index WHERE indexrelid IN (to_regclass($4), to_regclass($5), to_regclass($6)) AND NOT indisvalid)
            AS indexes_are_valid,
        EXISTS (SELECT FROM pg_partitioned_table p JOIN pg_attribute a ON a.attrelid = p.partrelid AND a.attnum = p.partattrs[0]
                 WHERE p.partrelid = to_regclass($3) AND p.partstrat = 'r' AND p.partnatts = 1 AND a.attname = 'enqueued_at')

@@ -3,19 +3,24 @@
 use sqlx::{AssertSqlSafe, PgConnection, Row, postgres::PgRow};
 use testkit::{TestDatabase, Wait};
 
+mod bounded_work;
 mod consume;
 mod dead_letters;
 mod decoding;
 mod fast_path;
 mod handover;
 mod isolation;
+mod jobs;
+mod key_order;
 mod limits;
 mod model;
 mod offset_changes;
 mod priorities;
 mod privileges;
+mod retention;
 mod settings;
 mod settle;
+mod steering;
 
 const ISOLATION_LEVELS: [&str; 3] = ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"];
 /// A visibility timeout that has expired by the next statement.
@@ -34,6 +39,10 @@ struct Job {
 
 fn offsets(jobs: &[Job]) -> Vec<i64> {
     jobs.iter().map(|job| job.offset).collect()
+}
+
+fn values(jobs: &[Job]) -> Vec<String> {
+    jobs.iter().map(|job| String::from_utf8(job.value.clone().unwrap()).unwrap()).collect()
 }
 
 /// A worker of the group `g` on the topic `log`. In its statements, `q_` stands for the schema and the prefix.

@@ -53,8 +53,8 @@ async fn start_offsets(
     let mut offsets = Vec::with_capacity(partitions.len());
     for partition in partitions {
         offsets.push(match (ends.get(&partition), reset) {
-            (None, _) => Offset::ZERO,
-            (Some(end), ShareOffsetReset::Earliest) => end.start,
+            // Not the log start, because retention keeps delayed records below it.
+            (None, _) | (_, ShareOffsetReset::Earliest) => Offset::ZERO,
             (Some(end), ShareOffsetReset::Latest) => end.high,
             (Some(end), ShareOffsetReset::ByDuration(age)) => {
                 let timestamp = now.saturating_sub(age).as_millis() as i64;

@@ -96,7 +96,7 @@ impl Log {
                 return Ok(records);
             }
         }
-        let scope = Scope::Bounded(self.locator.layout(connection, partition).await?.bounds(&seqs));
+        let scope = Scope::Bounded(self.locator.layout(connection, partition).await?.bounds_with_retained(&seqs));
         Ok(self.pack(connection, statement(scope), runs, isolation).await?.0)
     }
 
@@ -110,7 +110,7 @@ impl Log {
     ) -> Result<Bytes, StoreError> {
         let statements = &self.state.read_statements;
         let bounds = match seqs_of(runs) {
-            Some(seqs) => self.locator.layout(connection, partition).await?.bounds(&seqs),
+            Some(seqs) => self.locator.layout(connection, partition).await?.bounds_with_retained(&seqs),
             None => TimeBounds::ANY,
         };
         // One snapshot, because rows may be merged into a batch row between the statements.

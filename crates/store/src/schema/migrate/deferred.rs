@@ -20,7 +20,7 @@ struct Index<'a> {
     stands_for_primary_key: bool,
 }
 
-fn all(tables: &Tables) -> [Index<'_>; 2] {
+fn all(tables: &Tables) -> [Index<'_>; 3] {
     [
         Index {
             name: &tables.kafka_producer_index,
@@ -31,6 +31,11 @@ fn all(tables: &Tables) -> [Index<'_>; 2] {
             name: &tables.message_id_index,
             definition: include_str!("../../../../../migrations/deferred/message_id.sql"),
             stands_for_primary_key: true,
+        },
+        Index {
+            name: &tables.delayed_index,
+            definition: include_str!("../../../../../migrations/deferred/message_delayed.sql"),
+            stands_for_primary_key: false,
         },
     ]
 }

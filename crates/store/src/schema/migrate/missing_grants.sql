@@ -5,11 +5,12 @@ WITH relations(privileges, names) AS (VALUES
         kafka_compaction, kafka_compacted_key, kafka_transaction, kafka_transaction_partition, kafka_transaction_offset,
         kafka_outbox, kafka_outbox_commit, kafka_scram_credential, kafka_acl, kafka_delegation_token,
         kafka_group_member, kafka_queue, kafka_queue_state, kafka_queue_delivery, kafka_queue_receipt, kafka_queue_waiting,
-        kafka_queue_dead, kafka_queue_publication, kafka_schema_context, kafka_schema, kafka_schema_version,
+        kafka_queue_dead, kafka_queue_publication, kafka_queue_key, kafka_queue_count, kafka_queue_layout,
+        kafka_queue_retained, kafka_job, kafka_unique_key, kafka_schema_context, kafka_schema, kafka_schema_version,
         kafka_schema_reference, kafka_schema_setting}'::text[]),
     ('{SELECT,UPDATE,DELETE}', '{message_group_lease}'),
     ('{SELECT,UPDATE}', '{kafka_cluster, kafka_coordinator_slot, kafka_origin}'),
-    ('{SELECT}', '{kafka_epoch, kafka_epoch_start, kafka_queue_lag, kafka_queue_position, kafka_queue_range}'),
+    ('{SELECT}', '{kafka_epoch, kafka_epoch_start, kafka_queue_lag, kafka_queue_position, kafka_queue_range, kafka_queue_depth}'),
     ('{SELECT,USAGE}', '{message_id_seq}'),
     ('{USAGE}', '{kafka_producer_id_seq}')
 )

@@ -59,7 +59,7 @@ static PGQUEUE_DATAHUB: Script = script!("V001__pgqueue.datahub.sql");
 pub(super) static FIRST: [&Script; 2] = [&PGQUEUE_LEAN, &PGQUEUE_DATAHUB];
 
 /// Applied once each, in this order, after the pgQueue tables are there.
-pub(super) static VERSIONED: [Script; 31] = [
+pub(super) static VERSIONED: [Script; 32] = [
     script!("V002__gateway.sql"),
     script!("V003__groups.sql"),
     script!("V004__kafka_partition_lease.sql"),
@@ -91,10 +91,11 @@ pub(super) static VERSIONED: [Script; 31] = [
     script!("V030__restarts.sql"),
     script!("V031__offsets_by_topic.sql"),
     script!("V032__gateway_versions.sql"),
+    script!("V033__jobs.sql"),
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 48] = [
+pub(super) static REPEATABLE: [Script; 58] = [
     script!("log", "R__functions.sql"),
     script!("log", "R__kafka_segments.sql"),
     script!("log", "R__kafka_transactions.sql"),
@@ -106,47 +107,57 @@ pub(super) static REPEATABLE: [Script; 48] = [
     script!("log", "R__kafka_keep_ends.sql"),
     script!("queue", "R__kafka_refuse_lease.sql"),
     script!("topics", "R__kafka_topic_defaults.sql"),
-    script!("retention", "R__kafka_advance_workers.sql"),
-    script!("retention", "R__kafka_compaction.sql"),
-    script!("retention", "R__kafka_retention_columns.sql"),
-    script!("retention", "R__kafka_retention_holds.sql"),
-    script!("retention", "R__kafka_retention_limits.sql"),
-    script!("retention", "R__kafka_retention.sql"),
+    script!("log", "R__kafka_time_ranges.sql"),
     script!("log", "R__kafka_partman.sql"),
     script!("recovery", "R__kafka_sequences.sql"),
     script!("recovery", "R__kafka_recovery.sql"),
     script!("api", "R__designate_primary.sql"),
     script!("log", "R__decoding.sql"),
     script!("api", "R__records.sql"),
+    script!("security", "R__role_restrictions.sql"),
     script!("outbox", "R__send_arguments.sql"),
     script!("api", "R__send.sql"),
     script!("outbox", "R__outbox.sql"),
     script!("topics", "R__topic_config_rules.sql"),
     script!("topics", "R__topic_configs.sql"),
     script!("api", "R__create_topic.sql"),
+    script!("queue", "R__queue_counts.sql"),
+    script!("queue", "R__queue_layout.sql"),
     script!("queue", "R__queue_records.sql"),
     script!("queue", "R__queue_state.sql"),
+    script!("queue", "R__queue_scan.sql"),
+    script!("queue", "R__queue_keys.sql"),
+    script!("queue", "R__queue_waiting.sql"),
     script!("queue", "R__queue_dead_letters.sql"),
     script!("queue", "R__queue_settle.sql"),
     script!("queue", "R__queue_offsets.sql"),
     script!("queue", "R__queue_handover.sql"),
-    script!("queue", "R__queue_scan.sql"),
     script!("queue", "R__queue_partition.sql"),
     script!("queue", "R__queue_acquire.sql"),
     script!("queue", "R__queue_fast_path.sql"),
     script!("queue", "R__queue_views.sql"),
     script!("queue", "R__queue_share.sql"),
+    script!("retention", "R__kafka_advance_workers.sql"),
+    script!("retention", "R__kafka_compaction.sql"),
+    script!("retention", "R__kafka_retention_columns.sql"),
+    script!("retention", "R__kafka_retention_holds.sql"),
+    script!("retention", "R__kafka_retention_limits.sql"),
+    script!("retention", "R__kafka_retention_queues.sql"),
+    script!("retention", "R__kafka_retention.sql"),
     script!("api", "R__queue_workers.sql"),
     script!("api", "R__queue_consume.sql"),
     script!("api", "R__redrive.sql"),
+    script!("api", "R__jobs.sql"),
+    script!("api", "R__list_jobs.sql"),
     script!("api", "R__views.sql"),
     script!("api", "R__schema_registry.sql"),
     script!("older_gateways", "R__older_gateways.sql"),
+    script!("older_gateways", "R__replaced_functions.sql"),
     script!("security", "R__privileges.sql"),
 ];
 
 /// Of the texts of [`REPEATABLE`], raised with each change, by which gateways of two versions at one database know whose are newer.
-const REVISION: u32 = 10;
+const REVISION: u32 = 11;
 
 /// What the ledger calls a revision. Like that of a numbered script, a name that a gateway does not know is of a newer one.
 const REVISION_NAME: &str = "V_functions_";

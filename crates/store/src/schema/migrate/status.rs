@@ -83,6 +83,7 @@ impl Facts {
             .bind(&tables.message)
             .bind(index(&tables.kafka_producer_index))
             .bind(index(&tables.message_id_index))
+            .bind(index(&tables.delayed_index))
             .fetch_one(&mut *connection)
             .await?;
         let has_ledger: bool = row.try_get("has_ledger")?;

@@ -4,7 +4,7 @@ use store::{PartitionKey, StorageFormat};
 use testkit::TestDatabase;
 use wire::batch::{Compression, ProducerFields};
 
-use super::{EXPIRED, Session};
+use super::{EXPIRED, Session, offsets};
 use crate::records::{Batch, Log};
 
 const CREATE: &str = r#"SELECT q_create_topic('dlq.log', 1, '{"errors.deadletterqueue.group.enable": "true"}')"#;
@@ -46,6 +46,13 @@ async fn releases_and_expiries_count_toward_the_delivery_limit() {
     worker.configure(COPIES).await;
     for count in 1..=5 {
         let mut jobs = worker.receive_for(2, EXPIRED).await;
+        if count == 5 {
+            // The last attempt of an expired record is a call of its own.
+            assert_eq!(offsets(&jobs), [0]);
+            assert_eq!(worker.settle("nack($1)", &jobs).await, Ok(1));
+            assert_eq!(offsets(&worker.receive_for(2, EXPIRED).await), [1]);
+            break;
+        }
         assert_eq!(jobs.iter().map(|job| job.delivery_count).collect::<Vec<_>>(), [count, count]);
         jobs.retain(|job| job.offset == 0);
         assert_eq!(worker.settle("nack($1)", &jobs).await, Ok(1));

@@ -72,7 +72,9 @@ impl Model {
 
     async fn receive(&mut self, limit: usize) {
         let jobs = self.session.receive(limit as i32).await;
-        assert_eq!(jobs.len(), limit.min(self.count(State::Ready)));
+        let expected = limit.min(self.count(State::Ready));
+        let is_throttled = self.records.values().any(|record| record.state == State::Ready && record.deliveries >= 3);
+        assert!(jobs.len() == expected || is_throttled && (1..expected).contains(&jobs.len()), "{jobs:?}");
         for job in jobs {
             self.records.get_mut(&(job.partition, job.offset)).unwrap().deliver(job.delivery_count, Some(job));
         }

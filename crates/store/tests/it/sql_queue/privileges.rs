@@ -51,3 +51,55 @@ async fn a_receipt_of_another_type_is_rejected_without_running_its_cast() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_restricted_role_can_use_only_its_topics_and_groups() {
+    let database = TestDatabase::new().await;
+    let mut owner = Session::with_backlog(&database, 1, 50).await;
+    let [role, member, free] =
+        ["role", "member", "free"].map(|name| format!("{name}_{}", uuid::Uuid::new_v4().simple()));
+    owner
+        .run(&format!("CREATE ROLE {role}; CREATE ROLE {member} IN ROLE {role}; CREATE ROLE {free} ROLE {member}"))
+        .await;
+    owner.run(&format!("GRANT USAGE ON SCHEMA queue TO {role}, {free}")).await;
+    owner.run(&format!("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA queue TO {role}, {free}")).await;
+    let mut worker = Session::new(&database).await;
+    for (call, has_group) in [
+        ("receive('g', 'log')", true),
+        ("consume('c', 'log')", true),
+        ("jobs('g', 'log')", true),
+        ("redrive('g')", true),
+        ("ack(?)", true),
+        ("nack(?, '1 hour')", true),
+        ("snooze(?, '1 hour')", true),
+        ("reject(?)", true),
+        ("extend(?, '1 hour')", true),
+        ("send_text('log', NULL, 'x')", false),
+        ("send_batch_text('log', NULL, '{x}')", false),
+        ("enqueue('log', '1')", false),
+        ("cancel(#)", false),
+        ("reschedule(#, now())", false),
+        ("create_topic('log')", false),
+    ] {
+        for (login, names, is_allowed) in [
+            (format!("SET ROLE {role}"), "'{other}'", false),
+            (format!("SET SESSION AUTHORIZATION {member}; SET ROLE {free}"), "'{other}'", false),
+            (format!("SET ROLE {role}"), "NULL, '{other}'", !has_group),
+            (format!("SET ROLE {free}"), "'{}', '{}'", true),
+            (format!("SET ROLE {member}"), "'{log}', '{g,c}'", true),
+            (format!("SET ROLE {role}"), "NULL", true),
+        ] {
+            owner.run(&format!("SELECT q_restrict_role('{role}', {names})")).await;
+            let id = owner.text("SELECT q_enqueue('log', '1', run_at => now() + interval '1 hour')").await;
+            let receipt = format!("'{}'", owner.receive(1).await[0].receipt);
+            owner.send(1, "").await;
+            worker.run(&format!("RESET SESSION AUTHORIZATION; {login}")).await;
+            let outcome = worker.try_run(&format!("SELECT q_{}", call.replace('?', &receipt).replace('#', &id))).await;
+            let code = outcome.err().map(|error| error.into_database_error().unwrap().code().unwrap().into_owned());
+            assert_eq!(code.as_deref(), (!is_allowed).then_some("42501"), "{call} after {login} with {names}");
+        }
+    }
+    assert_eq!(worker.error(&format!("SELECT q_restrict_role('{role}')")).await.0, "42501");
+    assert_eq!(owner.error("SELECT q_restrict_role('missing', '{log}')").await.0, "42704");
+    assert_eq!(owner.error("SELECT q_restrict_role(current_user, '{log}')").await.0, "22023");
+}

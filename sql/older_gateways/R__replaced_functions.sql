@@ -1,0 +1,24 @@
+-- Drops the internal functions of earlier releases. This runs after the scripts that replace their callers, so that queues keep
+-- working during a migration.
+
+-- step: the replaced queue functions
+DROP FUNCTION IF EXISTS
+    __SCHEMA__.__PREFIX___kafka_consume_partition(text, bigint, int, int),
+    __SCHEMA__.__PREFIX___kafka_queue_acquire(text, __SCHEMA__.__PREFIX___topic, boolean, int[], int, bigint, interval, text, int, boolean, boolean),
+    __SCHEMA__.__PREFIX___kafka_queue_acquire(text, __SCHEMA__.__PREFIX___topic, boolean, int[], int, bigint, interval, text, int, boolean, boolean, boolean),
+    __SCHEMA__.__PREFIX___kafka_queue_acquire_by_priority(text, __SCHEMA__.__PREFIX___topic, int[], int, bigint, interval, text, int, boolean, boolean),
+    __SCHEMA__.__PREFIX___kafka_queue_bounds(bigint, int, boolean),
+    __SCHEMA__.__PREFIX___kafka_queue_busy(text, __SCHEMA__.__PREFIX___topic, int[]),
+    __SCHEMA__.__PREFIX___kafka_queue_delay(bigint, int, int8range[], timestamptz),
+    __SCHEMA__.__PREFIX___kafka_queue_deliver(bigint, bigint, int8multirange, int, int, int, interval, text),
+    __SCHEMA__.__PREFIX___kafka_queue_has_priorities(__SCHEMA__.__PREFIX___topic),
+    __SCHEMA__.__PREFIX___kafka_queue_next_of_priority(bigint, int, int, bigint),
+    __SCHEMA__.__PREFIX___kafka_queue_peek(text, bigint, int, boolean, boolean),
+    __SCHEMA__.__PREFIX___kafka_queue_scan(bigint, int, int, bigint, bigint, int, bigint, boolean, boolean, bigint, int),
+    __SCHEMA__.__PREFIX___kafka_queue_search_priorities(bigint, int),
+    __SCHEMA__.__PREFIX___kafka_queue_search_priorities(bigint, int, timestamptz, timestamptz),
+    __SCHEMA__.__PREFIX___kafka_queue_take(text, bigint, int, int, bigint, bigint, int, bigint, interval, text, int, boolean, boolean, boolean),
+    __SCHEMA__.__PREFIX___kafka_queue_take_from(__SCHEMA__.__PREFIX___kafka_queue, __SCHEMA__.__PREFIX___kafka_queue_waiting, bigint, bigint, int, bigint, boolean),
+    __SCHEMA__.__PREFIX___kafka_queue_take_waiting(__SCHEMA__.__PREFIX___kafka_queue, int, bigint, bigint, int, bigint, boolean, boolean),
+    __SCHEMA__.__PREFIX___kafka_queue_trim_waiting(bigint, bigint),
+    __SCHEMA__.__PREFIX___kafka_queue_wait_for_turn(text, text);
