@@ -15,7 +15,7 @@ DECLARE
     existing  text;
     violated  text;
 BEGIN
-    IF topic IS NULL OR topic COLLATE "C" !~ '^[A-Za-z0-9._-]{1,{MAX_TOPIC_NAME_LENGTH}}$' OR topic IN ('.', '..') THEN
+    IF __SCHEMA__.__PREFIX___kafka_is_topic_name(topic) IS NOT TRUE THEN
         RAISE EXCEPTION 'invalid topic name "%"', topic USING ERRCODE = 'invalid_parameter_value',
             HINT = 'A topic name has 1 to {MAX_TOPIC_NAME_LENGTH} ASCII letters, digits, periods, underscores and hyphens, and is not "." or "..".';
     ELSIF topic IN ({INTERNAL_TOPICS}) THEN

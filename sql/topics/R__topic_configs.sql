@@ -1,5 +1,12 @@
--- Validates topic configurations for create_topic, with the rules in R__topic_config_rules.sql.
--- crates/gateway/tests/it/sql_create_topic.rs compares the results with those of CreateTopics.
+-- Validates configurations, with the rules in R__topic_config_rules.sql and R__group_config_rules.sql.
+-- crates/gateway/tests/it/sql_create_topic.rs and sql_configure.rs compare the results with those of the Kafka APIs.
+
+-- step: validating a topic name
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_is_topic_name(name text)
+RETURNS boolean
+LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
+    SELECT $1 COLLATE "C" ~ '^[A-Za-z0-9._-]{1,{MAX_TOPIC_NAME_LENGTH}}$' AND $1 NOT IN ('.', '..')
+$$;
 
 -- step: validating priority bands
 -- The ranges must cover the priorities 0 to 9 without overlap, and the weights must be positive.
@@ -29,47 +36,42 @@ EXCEPTION WHEN data_exception THEN
 END
 $$;
 
--- step: validating one topic configuration
+-- step: validating one value against its rule
 -- Returns the value as it is stored: a string without surrounding whitespace.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_validate_topic_config(name text, value jsonb)
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_validate_config(name text, value jsonb, kind text, minimum int, maximum int, words text[])
 RETURNS text
-LANGUAGE plpgsql IMMUTABLE STRICT
+LANGUAGE plpgsql IMMUTABLE
 SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     stored   CONSTANT text := regexp_replace(value #>> '{}', '^[[:space:]]+|[[:space:]]+$', '', 'g');
     items    CONSTANT text[] := array_remove(regexp_split_to_array(stored, '[[:space:]]*,[[:space:]]*'), '');
-    rule     record;
+    parts    numeric[];
     is_valid boolean;
     expected text;
 BEGIN
-    SELECT * INTO rule FROM __SCHEMA__.__PREFIX___kafka_topic_config_rules() r WHERE r.name = $1;
-    IF NOT FOUND THEN
-        RAISE EXCEPTION 'unknown topic configuration "%"', name USING ERRCODE = 'invalid_parameter_value',
-            HINT = 'Use the topic-level name of a Kafka configuration, such as retention.ms.';
-    END IF;
-    CASE rule.kind
+    CASE kind
     WHEN 'boolean' THEN
         is_valid := lower(stored COLLATE "C") IN ('true', 'false');
         expected := 'true or false';
     WHEN 'integer' THEN
         IF stored ~ '^[+-]?0*[0-9]{1,19}$' THEN
-            is_valid := stored::numeric BETWEEN coalesce(rule.minimum, -9223372036854775808) AND coalesce(rule.maximum, 9223372036854775807);
+            is_valid := stored::numeric BETWEEN coalesce(minimum, -9223372036854775808) AND coalesce(maximum, 9223372036854775807);
         END IF;
-        expected := CASE WHEN rule.minimum IS NULL THEN 'an integer'
-                         WHEN rule.maximum IS NULL THEN format('an integer of at least %s', rule.minimum)
-                         ELSE format('an integer from %s to %s', rule.minimum, rule.maximum) END;
+        expected := CASE WHEN minimum IS NULL THEN 'an integer'
+                         WHEN maximum IS NULL THEN format('an integer of at least %s', minimum)
+                         ELSE format('an integer from %s to %s', minimum, maximum) END;
     WHEN 'fraction' THEN
         IF stored ~ '^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([eE][+-]?[0-9]{1,3})?$' THEN
             is_valid := stored::numeric BETWEEN 0 AND 1;
         END IF;
         expected := 'a number from 0 to 1';
     WHEN 'word' THEN
-        is_valid := stored = ANY (rule.words);
-        expected := 'one of ' || array_to_string(rule.words, ', ');
+        is_valid := stored = ANY (words);
+        expected := 'one of ' || array_to_string(words, ', ');
     WHEN 'list' THEN
-        is_valid := items <@ rule.words;
-        expected := 'a comma-separated list of ' || array_to_string(rule.words, ', ');
+        is_valid := items <@ words;
+        expected := 'a comma-separated list of ' || array_to_string(words, ', ');
     WHEN 'replicas' THEN
         is_valid := stored = '*' OR NOT EXISTS (SELECT FROM unnest(items) item WHERE item !~ '^[0-9]+:[0-9]+$');
         expected := '* or a comma-separated list of partition:broker pairs';
@@ -77,12 +79,60 @@ BEGIN
         is_valid := __SCHEMA__.__PREFIX___kafka_are_valid_bands(stored);
         expected := 'a JSON array such as [{"range":[0,4],"weight":80},{"range":[5,9],"weight":20}], '
             'with ranges that cover 0 to 9 without overlap and positive integer weights';
+    WHEN 'text' THEN
+        is_valid := true;
+        expected := 'a string';
+    WHEN 'topics' THEN
+        is_valid := NOT EXISTS (SELECT FROM regexp_split_to_table(stored, ' *, *') item WHERE item NOT IN ('', '*') AND NOT __SCHEMA__.__PREFIX___kafka_is_topic_name(item));
+        expected := '* or a comma-separated list of topic names';
+    WHEN 'reset' THEN
+        parts := regexp_match(upper(substring(stored FROM '^by_duration:(.*[^PpTt])$') COLLATE "C"),
+            '^P(?:[+]?([0-9]+)D)?(?:T(?:[+]?([0-9]+)H)?(?:[+]?([0-9]+)M)?(?:[+]?([0-9]+)(?:[.,][0-9]{0,9})?S)?)?$')::numeric[];
+        is_valid := stored IN ('earliest', 'latest')
+            OR (SELECT sum(p.amount * p.seconds) FROM unnest(parts, '{86400,3600,60,1}'::int[]) p(amount, seconds)) <= 18446744073709551615;
+        expected := 'earliest, latest or by_duration:PnDTnHnMn.nS';
     END CASE;
     IF stored IS NULL OR is_valid IS NOT TRUE THEN
         RAISE EXCEPTION 'invalid value % for configuration %: expected %', value, name, expected
             USING ERRCODE = 'invalid_parameter_value';
     END IF;
     RETURN stored;
+END
+$$;
+
+-- step: validating one topic configuration
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_validate_topic_config(name text, value jsonb)
+RETURNS text
+LANGUAGE plpgsql IMMUTABLE STRICT
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    rule record;
+BEGIN
+    SELECT * INTO rule FROM __SCHEMA__.__PREFIX___kafka_topic_config_rules() r WHERE r.name = $1;
+    IF NOT FOUND THEN
+        RAISE EXCEPTION 'unknown topic configuration "%"', name USING ERRCODE = 'invalid_parameter_value',
+            HINT = 'Use the topic-level name of a Kafka configuration, such as retention.ms.';
+    END IF;
+    RETURN __SCHEMA__.__PREFIX___kafka_validate_config(name, value, rule.kind, rule.minimum, rule.maximum, rule.words);
+END
+$$;
+
+-- step: topic configurations that contradict each other
+-- A number that was stored with UPDATE may be invalid.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_check_topic_configs(stored jsonb)
+RETURNS void
+LANGUAGE plpgsql IMMUTABLE
+SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF substring(stored->>'min.compaction.lag.ms' FROM '^[+]?[0-9]+$')::numeric > substring(stored->>'max.compaction.lag.ms' FROM '^[+]?[0-9]+$')::numeric THEN
+        RAISE EXCEPTION 'min.compaction.lag.ms must not be greater than max.compaction.lag.ms'
+            USING ERRCODE = 'invalid_parameter_value';
+    ELSIF stored->>'cleanup.policy' LIKE '%compact%' AND stored->>'pgqueue.storage.format' = 'batches' THEN
+        RAISE EXCEPTION 'cleanup.policy=compact cannot be combined with pgqueue.storage.format=batches; use rows'
+            USING ERRCODE = 'invalid_parameter_value';
+    END IF;
 END
 $$;
 
@@ -101,13 +151,7 @@ BEGIN
     END IF;
     SELECT coalesce(jsonb_object_agg(c.key, __SCHEMA__.__PREFIX___kafka_validate_topic_config(c.key, c.value)), '{}') INTO stored
       FROM jsonb_each(nullif(configs, 'null')) c;
-    IF (stored->>'min.compaction.lag.ms')::bigint > (stored->>'max.compaction.lag.ms')::bigint THEN
-        RAISE EXCEPTION 'min.compaction.lag.ms must not be greater than max.compaction.lag.ms'
-            USING ERRCODE = 'invalid_parameter_value';
-    ELSIF stored->>'cleanup.policy' LIKE '%compact%' AND stored->>'pgqueue.storage.format' = 'batches' THEN
-        RAISE EXCEPTION 'cleanup.policy=compact cannot be combined with pgqueue.storage.format=batches; use rows'
-            USING ERRCODE = 'invalid_parameter_value';
-    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_topic_configs(stored);
     RETURN stored;
 END
 $$;

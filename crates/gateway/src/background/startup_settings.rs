@@ -12,6 +12,7 @@ use tracing::{info, warn};
 use crate::{
     authentication::{DEFAULT_ITERATIONS, ScramMechanism},
     config::{Config, PriorityBands, ScramUser, ServerConfig, TopicsConfig},
+    config_resource::group,
 };
 
 pub(super) async fn store(config: &ServerConfig, store: &Store) -> Result<(), StoreError> {
@@ -29,6 +30,10 @@ pub(super) async fn store(config: &ServerConfig, store: &Store) -> Result<(), St
     let defaults = config.share_groups.sql_settings();
     if let Some(previous) = replace_configs(ConfigResource::GroupStatic, &defaults, store).await? {
         info!(?previous, ?defaults, "stored the queue defaults; they apply to all gateways and SQL workers");
+    }
+    let limits = group::sql_limits(config);
+    if let Some(previous) = replace_configs(ConfigResource::GroupLimits, &limits, store).await? {
+        info!(?previous, ?limits, "stored the limits of group settings that SQL functions apply");
     }
     let options = topic_options(config, store);
     if let Some(previous) = replace_configs(ConfigResource::TopicStatic, &options, store).await? {

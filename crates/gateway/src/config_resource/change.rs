@@ -7,6 +7,7 @@ use wire::ErrorCode;
 
 use super::{
     definition::{ConfigDef, ConfigType, list},
+    group::PAUSED_TOPICS,
     kind::Kind,
     topic,
 };
@@ -107,6 +108,8 @@ impl<'r> Changes<'r> {
             def.check(&value).map_err(refuse)?;
             configs.insert(def.name.to_owned(), value);
         }
+        // Even an empty list would keep the group's queues off their fast path.
+        configs.retain(|name, value| name != PAUSED_TOPICS || list(value).next().is_some());
         // What becomes compacted becomes rows, unless the client wants both.
         let wants_format = self.changes.iter().any(|(name, ..)| *name == STORAGE_FORMAT);
         if !wants_format && topic::are_compacted_batches(&configs) {

@@ -1,5 +1,7 @@
 //! What a configuration is, on whatever it is set: type, default, valid values, and what it does here.
 
+use wire::TopicName;
+
 use super::client_pattern::{ClientPattern, PROPERTIES};
 use crate::config::PriorityBands;
 use crate::config::ShareOffsetReset;
@@ -46,6 +48,8 @@ pub(super) enum Rule {
     /// What a client must be to be asked for its metrics (Kafka: `ClientMetricsConfigs.parseMatchingPatterns`).
     ClientMatch,
     PriorityBands,
+    /// A list of topic names, in which `*` stands for all topics.
+    Topics,
 }
 
 /// The definition of one configuration.
@@ -141,6 +145,11 @@ impl Rule {
             Self::ThrottledReplicas => value == "*" || list(value).all(is_partition_and_broker),
             Self::OffsetReset => ShareOffsetReset::parse(value).is_some(),
             Self::PriorityBands => value.parse::<PriorityBands>().is_ok(),
+            // The SQL function kafka_queue_rules ignores no other whitespace than spaces.
+            Self::Topics => {
+                let mut items = value.split(',').map(|item| item.trim_matches(' '));
+                items.all(|item| ["", "*"].contains(&item) || TopicName::parse(item).is_ok())
+            }
             Self::ClientMatch => list(value).all(|item| ClientPattern::parse(item).is_some()),
         }
     }
@@ -160,6 +169,7 @@ impl Rule {
             Self::ThrottledReplicas => "* or a comma-separated list of partition:broker pairs".to_owned(),
             Self::OffsetReset => "earliest, latest or by_duration:PnDTnHnMn.nS".to_owned(),
             Self::PriorityBands => "a JSON array of priority bands".to_owned(),
+            Self::Topics => "* or a comma-separated list of topic names".to_owned(),
             Self::ClientMatch => {
                 format!("a comma-separated list of NAME=REGEX, where NAME is one of {}", PROPERTIES.join(", "))
             }
@@ -192,6 +202,7 @@ mod tests {
             (Rule::ListOf(&["a", "b"]), &["a", "b, a", ""], &["c", "a,c"]),
             (Rule::Only(&["a"], "why"), &["a"], &["b"]),
             (Rule::ThrottledReplicas, &["*", "0:1,12:3", ""], &["0:1,x", "0:", "0"]),
+            (Rule::Topics, &["*", "a.b, c", ""], &["a b", "a*", "a,\tb"]),
             (Rule::OffsetReset, &["latest", "by_duration:PT1H"], &["by_duration:", "never"]),
             (Rule::ClientMatch, &["client_id=a.*, client_software_name = b", ""], &["client_id", "client_id=", "x=y"]),
         ] {

@@ -10,15 +10,16 @@ use wire::TopicName;
 
 use super::definition::{
     ConfigDef, Effect, INT_MAX,
-    Rule::{AnyList, Boolean, Integer, OffsetReset, OneOf, Text},
+    Rule::{AnyList, Boolean, Integer, OffsetReset, OneOf, Text, Topics},
     configs,
 };
-use crate::config::{GroupOverride, ServerConfig};
+use crate::config::{Config, GroupOverride, ServerConfig};
 
 const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
+pub(crate) const PAUSED_TOPICS: &str = "pgqueue.paused.topics";
 const NO_STREAMS_GROUPS: Effect = Effect::Stored("streams groups are not supported; Kafka Streams uses classic groups");
 
-/// All of them, by name.
+/// All of them, by name. `sql/topics/R__group_config_rules.sql` is generated from the names and rules.
 pub(super) const ALL: &[ConfigDef] = configs! {
     "consumer.assignment.interval.ms", Int, "1000", Some("group.consumer.assignment.interval.ms"), Integer(0, INT_MAX),
         Effect::Enforced("Minimum time between two computations of a consumer protocol group's assignment, in milliseconds.");
@@ -32,6 +33,14 @@ pub(super) const ALL: &[ConfigDef] = configs! {
         Effect::Enforced("Whether a dead letter contains the key and value of the original record.");
     "errors.deadletterqueue.topic.name", String, "", None, Text,
         Effect::Enforced("Topic that receives the group's dead letters; empty for none.");
+    "pgqueue.max.in.flight", Int, "0", None, Integer(0, 999_999_999),
+        Effect::Enforced("Maximum number of records that the group's share consumers and SQL workers hold at a time, across all \
+            topics. 0 means no limit.");
+    "pgqueue.order", String, "none", None, OneOf(&["key", "none"]),
+        Effect::Enforced("With key, a record is delivered only after all earlier records with its key in the partition are \
+            accepted or dead. This requires the rows storage format. With none, records are delivered independently.");
+    "pgqueue.paused.topics", List, "", None, Topics,
+        Effect::Enforced("Topics from which the group's share consumers and SQL workers receive no records. * pauses all topics.");
     "pgqueue.retry.backoff.max.ms", Int, "900000", None, Integer(0, INT_MAX),
         Effect::Enforced("Maximum retry backoff, in milliseconds.");
     "pgqueue.retry.backoff.ms", Int, "0", None, Integer(0, INT_MAX),
@@ -72,6 +81,18 @@ pub(super) const ALL: &[ConfigDef] = configs! {
 /// The options that a group's configuration can override.
 pub(super) fn overrides(options: &ServerConfig) -> Vec<GroupOverride> {
     options.consumer_groups.overrides().into_iter().chain(options.share_groups.overrides()).collect()
+}
+
+/// The values and limits of those options that differ from their defaults, for the SQL function `configure_group`.
+pub(crate) fn sql_limits(options: &ServerConfig) -> BTreeMap<String, String> {
+    let entries = |options: &ServerConfig| {
+        Vec::from_iter(overrides(options).into_iter().flat_map(|GroupOverride { name, default, range }| {
+            [("default", default), ("min", *range.start()), ("max", *range.end())]
+                .map(|(suffix, value)| (format!("{name}.{suffix}"), value.to_string()))
+        }))
+    };
+    let defaults = entries(&Config::defaults().server);
+    entries(options).into_iter().filter(|entry| !defaults.contains(entry)).collect()
 }
 
 /// Checks a group's new configuration against the limits that the gateway's options set.

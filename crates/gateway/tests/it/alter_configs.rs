@@ -18,14 +18,14 @@ use crate::{
     two_gateways::{Second, any_port},
 };
 
-const SET: i8 = 0;
-const DELETE: i8 = 1;
-const APPEND: i8 = 2;
-const SUBTRACT: i8 = 3;
+pub(crate) const SET: i8 = 0;
+pub(crate) const DELETE: i8 = 1;
+pub(crate) const APPEND: i8 = 2;
+pub(crate) const SUBTRACT: i8 = 3;
 
-type Change<'a> = (i8, &'a str, Option<&'a str>);
+pub(crate) type Change<'a> = (i8, &'a str, Option<&'a str>);
 
-fn resource(kind: i8, name: &str, changes: &[Change<'_>]) -> AlterConfigsResource {
+pub(crate) fn resource(kind: i8, name: &str, changes: &[Change<'_>]) -> AlterConfigsResource {
     let text = |text: &str| StrBytes::from_string(text.to_owned());
     let configs = changes.iter().map(|(operation, name, value)| {
         AlterableConfig::default().with_config_operation(*operation).with_name(text(name)).with_value(value.map(text))
@@ -36,7 +36,7 @@ fn resource(kind: i8, name: &str, changes: &[Change<'_>]) -> AlterConfigsResourc
         .with_configs(configs.collect())
 }
 
-async fn alter(client: &mut Client, kind: i8, name: &str, changes: &[Change<'_>]) -> i16 {
+pub(crate) async fn alter(client: &mut Client, kind: i8, name: &str, changes: &[Change<'_>]) -> i16 {
     let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource(kind, name, changes)]);
     let response = client.call(1, request).await.responses.remove(0);
     assert_eq!((response.resource_type, response.resource_name.as_str()), (kind, name));
@@ -49,7 +49,7 @@ pub(crate) async fn set(client: &mut Client, kind: i8, name: &str, config: &str,
 }
 
 /// Value and source.
-async fn told(client: &mut Client, kind: i8, name: &str, config: &str) -> (String, i8) {
+pub(crate) async fn told(client: &mut Client, kind: i8, name: &str, config: &str) -> (String, i8) {
     let described = describe(client, 4, request(kind, name, None)).await;
     let config = find(&described, config);
     (config.value.as_ref().unwrap().to_string(), config.config_source)

@@ -45,14 +45,14 @@ fn object(configs: &Configs<'_>) -> Value {
     configs.iter().map(|(name, value)| ((*name).to_owned(), json!(value))).collect::<Map<_, _>>().into()
 }
 
-async fn row(sql: &mut PgConnection, name: &str) -> Value {
+pub(crate) async fn row(sql: &mut PgConnection, name: &str) -> Value {
     let query = "SELECT to_jsonb(t) - '{id, topic_name, created_at, kafka_topic_id}'::text[] \
         FROM queue.metadata_queue_topic t WHERE topic_name = $1";
     sqlx::query_scalar(query).bind(name).fetch_one(sql).await.unwrap()
 }
 
 /// Values on both sides of every rule's limits, with one list per line.
-const VALUES: &str = r#"
+pub(crate) const VALUES: &str = r#"
     -9223372036854775809|-9223372036854775808|-131073|-131072|-3|-2|-1|0|1|3|4|9|10|13|14|17|18|22|23
     2147483647|2147483648|9223372036854775807|9223372036854775808|+5| 005 |1_000|0x10
     0.5|.5|1.|1.01|5e-1|NaN||TRUE|false|yes|*|0:1, 2:3|0:|compact, delete,|compact|Delete

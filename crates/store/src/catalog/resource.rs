@@ -29,6 +29,8 @@ pub enum ConfigResource<'a> {
     TopicStatic,
     /// Defaults of the group configurations that SQL functions read, from the gateways' startup settings.
     GroupStatic,
+    /// Gateway options against which the SQL function `configure_group` validates group configurations.
+    GroupLimits,
     /// By its id.
     Group(&'a str),
     /// A subscription to metrics of clients, by its name (KIP-714).
@@ -50,6 +52,7 @@ impl ConfigResource<'_> {
             Self::BrokerDefault => ("broker-default", Cow::Borrowed("")),
             Self::BrokerStatic => ("broker-static", Cow::Borrowed("")),
             Self::GroupStatic => ("group-static", Cow::Borrowed("")),
+            Self::GroupLimits => ("group-limits", Cow::Borrowed("")),
             Self::TopicStatic => ("topic-static", Cow::Borrowed("")),
             Self::Group(id) => (GROUP, encoding.stored(id)),
             Self::ClientMetrics(name) => (CLIENT_METRICS, encoding.stored(name)),

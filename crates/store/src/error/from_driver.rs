@@ -14,6 +14,15 @@ pub(crate) fn is_unsupported_call(error: &sqlx::Error) -> bool {
     code.is_some_and(|code| ["42501", "42883", "0A000", "55000", "XX000"].contains(&&*code))
 }
 
+/// Converts an error of a share acquisition, which raises `feature_not_supported` if it cannot order batch rows by key.
+pub(crate) fn from_acquisition(error: sqlx::Error) -> StoreError {
+    let is_unsupported = error.as_database_error().and_then(|error| error.code()).is_some_and(|code| code == "0A000");
+    match error.into() {
+        StoreError::Other(reason) if is_unsupported => StoreError::InvalidConfig(reason),
+        error => error,
+    }
+}
+
 impl From<PipelineError> for StoreError {
     fn from(failure: PipelineError) -> StoreError {
         failure.error.into()

@@ -20,6 +20,8 @@ pub(super) struct Observation {
     pub(super) topic_id: i64,
     /// `None` if no record is ready.
     pub(super) ready: Option<Progress>,
+    /// The group is paused, limited or ordered by key. It is never idle, because removing the setting can make records ready.
+    pub(super) is_restricted: bool,
 }
 
 /// Values that change when records are taken or become ready.
@@ -53,13 +55,15 @@ impl Readiness {
     pub(super) fn update(&mut self, observations: Vec<Observation>, now: Instant) -> BTreeSet<i64> {
         let previous = std::mem::take(&mut self.0);
         let mut topic_ids = BTreeSet::new();
-        for Observation { id, topic_id, ready } in observations {
+        for Observation { id, topic_id, ready, is_restricted } in observations {
             let last = previous.get(&id).copied().flatten();
             let next = ready.and_then(|progress| next_notification(last, progress, now));
             if next.is_some() {
                 topic_ids.insert(topic_id);
             }
-            self.0.insert(id, ready.and(next.or(last)));
+            if ready.is_some() || !is_restricted {
+                self.0.insert(id, ready.and(next.or(last)));
+            }
         }
         topic_ids
     }
@@ -82,7 +86,7 @@ mod tests {
     const READY: Progress = Progress { versions: Some(1), due_micros: None, ends: Some(10) };
 
     fn notifies(readiness: &mut Readiness, ready: Option<Progress>, now: Instant) -> bool {
-        readiness.update(vec![Observation { id: 1, topic_id: 7, ready }], now).contains(&7)
+        readiness.update(vec![Observation { id: 1, topic_id: 7, ready, is_restricted: false }], now).contains(&7)
     }
 
     #[test]
@@ -106,6 +110,16 @@ mod tests {
             assert!(notifies(&mut readiness, Some(READY), now));
             assert_eq!(notifies(&mut readiness, Some(progress), now), expected, "{progress:?}");
         }
+    }
+
+    #[test]
+    fn a_paused_group_is_checked_by_every_poll() {
+        let (mut readiness, now) = (Readiness::default(), Instant::now());
+        assert!(notifies(&mut readiness, Some(READY), now));
+        let paused = Observation { id: 1, topic_id: 7, ready: None, is_restricted: true };
+        assert!(readiness.update(vec![paused], now).is_empty());
+        assert!(readiness.idle_ids().is_empty());
+        assert!(notifies(&mut readiness, Some(READY), now));
     }
 
     #[test]

@@ -8,7 +8,7 @@ use tokio::sync::SemaphorePermit;
 use super::Queues;
 use crate::{
     database::{Statement, statements},
-    error::StoreError,
+    error::{StoreError, from_acquisition},
     log::Isolation,
     offset::Offset,
     partition::PartitionKey,
@@ -126,7 +126,7 @@ impl Queues {
     /// Applies the acknowledgements and then acquires records, with one round trip and one commit.
     ///
     /// # Errors
-    /// If the statement fails.
+    /// If the statement fails; [`StoreError::InvalidConfig`] if the group orders by key and reaches a batch row.
     pub async fn exchange(
         &self,
         member: ShareMember<'_>,
@@ -138,7 +138,7 @@ impl Queues {
         let statement = self.share_statements.exchange().bind(encoding.stored(member.group_id));
         let statement = statement.bind(encoding.stored(member.owner)).bind(member.lock_duration_ms);
         let statement = bind_acquire(bind_acknowledgements(statement, acknowledgements), acquire);
-        read_exchanged(&statement.fetch_all(&mut *connection).await?, acknowledgements)
+        read_exchanged(&statement.fetch_all(&mut *connection).await.map_err(from_acquisition)?, acknowledgements)
     }
 
     /// # Errors

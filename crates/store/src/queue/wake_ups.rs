@@ -46,8 +46,8 @@ statements! {
         SELECT pg_notify($1, t.topic_name) FROM asynchronously, {topic} t \
         WHERE t.id = ANY ($2) AND t.kafka_deleted_at IS NULL";
 
-    /// ($1 IDs that had no ready record, $2 whether rows may have been inserted) → id, topic_id, is_ready, versions,
-    /// due_micros, ends for each group and topic.
+    /// ($1 IDs that had no ready record, $2 whether rows may have been inserted) → id, topic_id, is_ready,
+    /// is_restricted, versions, due_micros, ends for each group and topic.
     poll: include_str!("poll_readiness.sql");
 }
 
@@ -204,7 +204,12 @@ fn read_observation(row: &PgRow) -> Result<Observation, sqlx::Error> {
         ends: row.try_get("ends")?,
     };
     let ready = row.try_get::<bool, _>("is_ready")?.then_some(progress);
-    Ok(Observation { id: row.try_get("id")?, topic_id: row.try_get("topic_id")?, ready })
+    Ok(Observation {
+        id: row.try_get("id")?,
+        topic_id: row.try_get("topic_id")?,
+        ready,
+        is_restricted: row.try_get("is_restricted")?,
+    })
 }
 
 #[cfg(test)]

@@ -26,17 +26,23 @@ impl Failure {
 
     /// Also logs the error, whose text the client does not receive.
     pub(in crate::api) fn of_store(ctx: &RequestContext, error: &StoreError) -> Self {
-        let code = match error {
-            StoreError::Corrupt(_) => ErrorCode::CorruptMessage,
-            error => ctx.store_code(error),
+        let failure = match error {
+            StoreError::Corrupt(_) => ErrorCode::CorruptMessage.into(),
+            // Clients only log UNKNOWN_SERVER_ERROR and retry, so the application would not learn why it gets no records.
+            StoreError::InvalidConfig(_) => Self::new(
+                ErrorCode::InvalidConfig,
+                "The group has pgqueue.order=key, but the topic has records in the batches format. Run \
+                 \"pgqueue-gateway convert TOPIC --to rows\", or remove the group setting.",
+            ),
+            error => ctx.store_code(error).into(),
         };
-        let (peer, api) = (ctx.session.peer, ctx.api.name);
+        let (peer, api, code) = (ctx.session.peer, ctx.api.name, failure.code);
         if !error.is_retriable() && ctx.shared.limits.log_limit.allows(peer.ip()) {
             warn!(%peer, api, code = code.name(), %error, "request failed");
         } else {
             debug!(%peer, api, code = code.name(), %error, "request failed");
         }
-        code.into()
+        failure
     }
 
     pub(in crate::api) fn message(self) -> Option<StrBytes> {

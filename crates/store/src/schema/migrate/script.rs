@@ -95,7 +95,7 @@ pub(super) static VERSIONED: [Script; 32] = [
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 58] = [
+pub(super) static REPEATABLE: [Script; 60] = [
     script!("log", "R__functions.sql"),
     script!("log", "R__kafka_segments.sql"),
     script!("log", "R__kafka_transactions.sql"),
@@ -119,6 +119,7 @@ pub(super) static REPEATABLE: [Script; 58] = [
     script!("api", "R__send.sql"),
     script!("outbox", "R__outbox.sql"),
     script!("topics", "R__topic_config_rules.sql"),
+    script!("topics", "R__group_config_rules.sql"),
     script!("topics", "R__topic_configs.sql"),
     script!("api", "R__create_topic.sql"),
     script!("queue", "R__queue_counts.sql"),
@@ -149,6 +150,7 @@ pub(super) static REPEATABLE: [Script; 58] = [
     script!("api", "R__redrive.sql"),
     script!("api", "R__jobs.sql"),
     script!("api", "R__list_jobs.sql"),
+    script!("api", "R__configure.sql"),
     script!("api", "R__views.sql"),
     script!("api", "R__schema_registry.sql"),
     script!("older_gateways", "R__older_gateways.sql"),
