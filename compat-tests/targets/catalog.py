@@ -90,7 +90,7 @@ TARGETS = (
            "applications/share-consumers", in_ci="all"),
     script("consumer-protocol-upgrade", "Consumer protocol groups on a gateway that predates them",
            "operations/consumer-protocol", "upgrade"),
-    script("queues", "Share consumers and SQL workers in one group under `kill -9`", "operations/queues"),
+    script("queues", "Share consumers and SQL workers in one group under `kill -9`, and the example workers", "operations/queues"),
     script("patroni", "Three gateways on a Patroni cluster under switchover, `kill -9`, network partitions and freezes",
            "operations/patroni"),
     script("schema-registry", "The schema registry with Python, Node.js and Go serializers, and with DataHub Actions",

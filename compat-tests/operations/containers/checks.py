@@ -43,8 +43,8 @@ def main(binary, *names):
         "docker/kubernetes.yaml runs": lambda: natively("kubernetes.py", DOCKER / "kubernetes.yaml"),
         "docs/installation.md": lambda: natively("stories.py", TOP / "docs/installation.md", "Docker"),
     }
-    # compat-tests/operations/standalone-image compiles the Testcontainers example.
-    for page in sorted(set(EXAMPLES.glob("*/README.md")) - {EXAMPLES / "testcontainers/README.md"}):
+    # compat-tests/operations/standalone-image compiles the Testcontainers example, and compat-tests/operations/queues runs the workers.
+    for page in sorted(set(EXAMPLES.glob("*/README.md")) - {EXAMPLES / "testcontainers/README.md", EXAMPLES / "workers/README.md"}):
         beside = [HERE / "datahub" / "compose.yaml"] if page.parent.name == "drop-in-datahub" else []
         checks[f"examples/{page.parent.name}"] = lambda page=page, beside=beside: natively("stories.py", page, "", *beside)
     assemble(*TARGETS.values())
