@@ -1,7 +1,23 @@
 """Fills a message table with daily time partitions and old records."""
 
 from floor import MESSAGE, SCHEMA
+from machine import ROOT
 from postgres import Postgres
+from record_batch import record_batch
+
+#: The scripts of the aged-database test.
+AGED = ROOT / "crates/testkit/src/aged"
+AGED_DAYS = 90
+
+
+def age(postgres: Postgres, database: str) -> None:
+    """Gives a new schema the history of `Age::STANDARD`. Call it before a gateway starts. Retention keeps this history."""
+    values = {":prefix": "aged", ":days": str(AGED_DAYS), ":volume": "1", ":batch": record_batch(*[b"v" * 60] * 10).hex()}
+    for name in ("past_days.sql", "history.sql"):
+        script = (AGED / name).read_text(encoding="utf-8")
+        for placeholder, value in values.items():
+            script = script.replace(placeholder, value)
+        postgres.psql(database, script)
 
 
 def add_days(days: int) -> str:

@@ -16,14 +16,17 @@ from tools import COMPAT_TESTS, run
 
 SOURCE = ROOT / "bench/workers"
 WORKERS = 8
+PRODUCERS = 4
 PARTITIONS = 8
+#: Of a topic with keys.
+KEYS = 10_000
 #: Records per call, unless a lane specifies another number.
 PER_CALL = 100
 
 
 class Queue:
-    def __init__(self, process: "subprocess.Popen[str]", log: IO[bytes]) -> None:
-        self.process, self.log = process, log
+    def __init__(self, name: str, process: "subprocess.Popen[str]", log: IO[bytes]) -> None:
+        self.name, self.process, self.log = name, process, log
 
     def call(self, command: str) -> dict[str, float]:
         """Runs one of the commands in workers/main.go."""
@@ -44,20 +47,25 @@ class Queues(contextlib.ExitStack):
         self.program = WORK / "workers"
         run(["go", "build", "-buildvcs=false", "-o", self.program, "."], SOURCE)
 
-    def topic(self, server: Server, partitions: int = PARTITIONS, config: Optional[dict[str, str]] = None) -> Queue:
+    def topic(self, server: Server, partitions: int = PARTITIONS, config: Optional[dict[str, str]] = None, mix: str = "plain") -> Queue:
         database = ["-database", server.bench.postgres.url(server.database)] if isinstance(server, Gateway) else []
         topic = server.topic(partitions, config)
-        return self.enter_context(self._start("-topic", topic, "-bootstrap", server.bootstrap, "-partitions", str(partitions), *database))
+        return self.enter_context(self._start(topic, "-bootstrap", server.bootstrap, "-partitions", str(partitions), "-mix", mix,
+                                              *database))
 
     def pgmq(self, postgres: Postgres, database: str, name: str) -> Queue:
         postgres.sql(database, f"SELECT pgmq.create('{name}')")
-        return self.enter_context(self._start("-topic", name, "-database", postgres.url(database)))
+        return self.enter_context(self._start(name, "-database", postgres.url(database)))
+
+    def river(self, postgres: Postgres, database: str) -> Queue:
+        """Opening its pool runs River's migrations."""
+        return self.enter_context(self._start("default", "-database", postgres.url(database)))
 
     @contextlib.contextmanager
-    def _start(self, *arguments: str) -> Iterator[Queue]:
-        command = [self.program, "-workers", str(WORKERS), *arguments]
+    def _start(self, name: str, *arguments: str) -> Iterator[Queue]:
+        command = [self.program, "-topic", name, "-workers", str(WORKERS), "-producers", str(PRODUCERS), "-keys", str(KEYS), *arguments]
         with tempfile.TemporaryFile() as log, running(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log) as process:
-            yield Queue(process, log)
+            yield Queue(name, process, log)
 
 
 def install_pgmq(postgres: Postgres, database: str) -> None:

@@ -1,12 +1,18 @@
 """The common part of the queue loads: pools of workers that take short turns on their backlogs."""
 
-from collections.abc import Iterable
+import contextlib
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from load import Found, Load, Row, Sizes, thousands
-from machine import cpu_seconds_with_children
+from floor import MESSAGE
+from harness.wait import wait_for
+from history import age
+from load import RESIDENT_LIMIT_MB, Found, Load, Row, Sizes, thousands
+from machine import ROOT, cpu_seconds_with_children
+from peers import Gateway, new_database
 from queue_driver import PER_CALL, Queue
+from tools import run
 
 if TYPE_CHECKING:
     from run import Bench
@@ -48,6 +54,41 @@ class QueueLoad(Load):
         measured = prepared[lane].take(bench.sizes)
         seconds = cpu_seconds_with_children(bench.postgres.pid) - before
         return {**measured, "postgres_cpu_us": 1e6 * seconds / measured["records"]}
+
+
+class AgedQueueLoad(QueueLoad):
+    """All queues are in one database with months of history."""
+
+    uses_kafka_tools = False
+
+    @contextlib.contextmanager
+    def aged_gateway(self, bench: "Bench", database: str) -> Iterator[Gateway]:
+        with new_database(bench, database):
+            run([bench.gateway, "migrate", "--database-url", bench.postgres.url(database)], ROOT)
+            age(bench.postgres, database)
+            with Gateway(bench, database) as self.gateway:
+                yield self.gateway
+                bench.extra(self.name, "time_partitions",
+                            bench.postgres.number(database, f"SELECT count(*) FROM pg_partition_tree('{MESSAGE}') WHERE isleaf"))
+
+    def warm_up(self, bench: "Bench", lanes: Iterable[Lane]) -> None:
+        """The gateway caches a topic's layout only after its first `receive` (queues.md section 8)."""
+        warm_up(bench, lanes)
+        wait_for_sql(bench, self.gateway.database, "the layouts of the topics", """NOT EXISTS (
+            SELECT topic_id FROM queue.metadata_queue_kafka_queue EXCEPT SELECT topic_id FROM queue.metadata_queue_kafka_queue_layout)""")
+
+    def measure(self, bench: "Bench", lane: str, prepared: dict[str, Lane]) -> dict[str, float]:
+        return {**super().measure(bench, lane, prepared), "resident_mb": max(self.gateway.memory.samples) / 1e6}
+
+    def memory_rows(self, found: Found) -> list[Row]:
+        """Empty for stored results that have no memory per round."""
+        values = [value for lane in found.lanes for value in found.values(lane, "resident_mb")]
+        return [Row(load=f"{self.name}: gateway memory", figure=f"< {RESIDENT_LIMIT_MB} MB resident", value=max(values), unit="MB",
+                    limit=RESIDENT_LIMIT_MB, at_least=False, behind="including the setup, sampled every second")] if values else []
+
+
+def wait_for_sql(bench: "Bench", database: str, description: str, condition: str) -> None:
+    wait_for(description, lambda: bench.postgres.number(database, f"SELECT ({condition})::int"), timeout=600, interval=0.5)
 
 
 def pools_of(lanes: Iterable[Lane]) -> list[tuple[Queue, str]]:

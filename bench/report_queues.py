@@ -1,15 +1,27 @@
 """The sections of the queue loads on the benchmark page. See report_sections.py."""
 
+from history import AGED_DAYS
 from load import Found, Sizes
+from loads.job_features import FEATURES, PLAIN
+from loads.job_path import MODES, PACED
 from loads.sql_queue import LIMITS
 from loads.stressed_queue import BACKLOG_FACTOR, BASELINE, READERS, STRESSED, backlog
-from queue_driver import PARTITIONS, PER_CALL, WORKERS
+from queue_driver import KEYS, PARTITIONS, PER_CALL, PRODUCERS, WORKERS
 from report_tables import MISSING, SYSTEMS, Run, cell, number, table
 
 
 def ratio(run: Run, metric: str, lane: str, base: str) -> str:
     value = Found(run["lanes"]).ratio(metric, lane, base)
     return MISSING if value is None else f"{value:.2f}"
+
+
+def database_age(run: Run) -> str:
+    """Empty for a run on a new database."""
+    if "time_partitions" not in run["extra"]:
+        return ""
+    return f"""The database has the {AGED_DAYS} days of history of the [aged-database test](../../crates/testkit/src/aged/history.sql), and
+    {run['extra']['time_partitions']:.0f} time partitions. The measured topics are new. The gateway's memory peaked at
+    {number(run['resident_mb'])} MB."""
 
 
 def sql_queue(run: Run, sizes: Sizes) -> list[str]:
@@ -23,12 +35,60 @@ def sql_queue(run: Run, sizes: Sizes) -> list[str]:
         f"""{WORKERS} workers take 100-byte JSON records from a backlog and acknowledge them. Every call is a prepared statement in its own
         durable transaction and returns all columns to the client, a Go program based on pgx. All queues are in one database, which is
         vacuumed and analyzed after they are filled. A gateway is running, and the topics store rows.""",
+        database_age(run),
         f"""The queues take turns for {sizes.queue_rounds} rounds, after one round of warm-up. A round has {sizes.queue_round_records:,}
         records at {PER_CALL} per call and {sizes.queue_round_calls:,} at one per call. The run fails unless every record is received
         exactly once.""",
         """Until its table is vacuumed, pgmq's `read` passes over the index entries of deleted messages. Autovacuum has its default
         settings, so pgmq can slow down during the run. A second pgmq queue is vacuumed outside the measured time.""",
         table(["Queue", "Records per call", "Records/s", "Ratio to pgmq"], rows),
+    ]
+
+
+def job_features(run: Run, sizes: Sizes) -> list[str]:
+    rows = [[title.capitalize(), str(per_call), cell(run, f"{name}, {per_call}", "records_per_s"),
+             ratio(run, "records_per_s", f"{name}, {per_call}", f"{PLAIN}, {per_call}")]
+            for per_call in LIMITS for name, (title, _, calls) in {PLAIN: (PLAIN, None, tuple(LIMITS)), **FEATURES}.items()
+            if per_call in calls]
+    return [
+        f"""{WORKERS} [SQL workers](#sql-workers) per topic work on backlogs in {PARTITIONS} partitions, which a Kafka producer has written.
+        The topics take turns for {sizes.queue_rounds} rounds, after one round of warm-up. A round has {sizes.job_round_records:,} jobs at
+        {PER_CALL} per call and {sizes.queue_round_calls:,} at one per call.""",
+        database_age(run),
+        """**Priorities.** Jobs of the three default bands alternate in the backlog. Their shares equal the bands' weights, so all bands
+        have jobs in every round.""",
+        f"""**Scheduled jobs.** The topic has {sizes.scheduled_jobs:,} jobs with different due times, at least a day ahead. Half come from
+        `enqueue` with `run_at`. The other half come from `send_text` with `delay` and precede the backlog, so the workers pass over them
+        once, mostly during the warm-up.""",
+        f"""**Order by key.** The jobs have {KEYS:,} keys. The run fails if a job is received before or together with its key's previous
+        job. A worker sleeps for 10 ms after an empty call.""",
+        f"""**Hot key.** One more key has 90% of the backlog. Its jobs run one at a time, so there are two measurements. At {PER_CALL} per
+        call, only the jobs of the other keys count. Those in the hot key's partition can finish later than the rest: from the warm-up until
+        the last of them, the average was {number(run['extra']['other_keys_per_s'])} jobs per second. At one per call, all jobs count. The
+        other keys finish in the first rounds, so the median is the rate of the hot key alone.""",
+        table(["Queue", "Jobs per call", "Jobs/s", "Ratio to plain"], rows),
+    ]
+
+
+def job_path(run: Run, sizes: Sizes) -> list[str]:
+    systems = {"gateway": "`enqueue`, `receive` and `ack`", "pgmq": "[pgmq](../../bench/workers/requirements.txt)",
+               "River": "[River](../../bench/workers/go.mod)"}
+    rows = [[title, *(cell(run, f"{system}, {mode}", "records_per_s") for mode in MODES if mode != PACED),
+             *(cell(run, f"{system}, {PACED}", metric) for metric in ("start_p50_ms", "ack_p50_ms"))] for system, title in systems.items()]
+    return [
+        f"""{PRODUCERS} producers enqueue 100-byte jobs while {WORKERS} workers acknowledge them. For throughput, the producers run as fast
+        as they can, and a round lasts until its last acknowledgment has committed. It has {sizes.queue_round_records:,} jobs at {PER_CALL}
+        per call and {sizes.queue_round_calls:,} at one per call, for producers and workers alike. For latency, the producers enqueue
+        {sizes.job_paced_per_s} single jobs per second for one second, and times count from the start of the enqueue call.""",
+        f"""The systems take turns for {sizes.queue_rounds} rounds in one database. Each turn starts after one unmeasured job has arrived,
+        so the latency is that of a busy queue. The tables of pgmq and River are vacuumed before every round. Idle workers poll every
+        10 ms.""",
+        database_age(run),
+        f"""River also uses `LISTEN`, and has its minimum fetch cooldown of 1 ms. It runs up to {WORKERS} jobs at a time, or
+        {WORKERS * PER_CALL} in the column for {PER_CALL} per call. It always fetches for all free workers in one query, and it records
+        completions in batches on a timer, which raises its throughput and its time until the acknowledgment.""",
+        table(["Queue", f"Jobs/s, {PER_CALL} per call", "Jobs/s, one per call", "Median until received (ms)",
+               "Median until acknowledged (ms)"], rows),
     ]
 
 

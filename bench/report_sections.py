@@ -12,7 +12,7 @@ from loads.rebalance import LARGE, SMALL
 from report_console import console_section
 from report_database import (network_delay_section, postgres_settings_section, replica_reads_section, round_trips_section,
                              time_partitions_section)
-from report_queues import queue_backlog, queue_snapshot, share_latency, share_queue, sql_queue
+from report_queues import job_features, job_path, queue_backlog, queue_snapshot, share_latency, share_queue, sql_queue
 from report_registry import schema_lookup, schema_registration, schema_validation
 from report_sizing import sizing_section
 from report_tables import BACKLOG_MS, SYSTEMS, Run, lane_table, median, number, table
@@ -313,6 +313,8 @@ SECTIONS: dict[str, tuple[str, Callable[[Run, Sizes], list[str]]]] = {
     "startup": ("Startup time and idle memory", startup),
     "rebalance": ("Rebalancing with the consumer protocol", rebalance),
     "sql-queue": ("SQL workers", sql_queue),
+    "job-features": ("Priorities, scheduled jobs and order by key", job_features),
+    "job-path": ("Jobs from enqueue to ack", job_path),
     "share-queue": ("Share consumers", share_queue),
     "share-latency": ("Share consumer latency", share_latency),
     "queue-backlog": ("Queues with a long backlog", queue_backlog),

@@ -126,6 +126,21 @@ class ReportTest(unittest.TestCase):
         self.assertEqual([(row[2], row[-1]) for row in rows], [("2 ×", "NO"), ("10 ×", "yes"), ("3 ×", "–"), ("0.983 ×", "yes")])
         self.assertIn("| 0.983 | 0.980 to 0.986 |", page(results))
 
+    def test_job_ratios_compare_equal_call_sizes_and_the_whole_path_has_no_target(self):
+        rates = {"plain, 100": 1_000, "plain, 1": 100, "priorities, 100": 900, "other-keys, 100": 400, "hot-key, 1": 60}
+        path = {"gateway, single": [{"records_per_s": 7}], "River, single": [{"records_per_s": 9}]}
+        run = {**self.results["sql-queue"], "resident_mb": 50, "extra": {"time_partitions": 95, "other_keys_per_s": 300}}
+        results = {"job-features": {**run, "lanes": {lane: [{"records_per_s": rate}] for lane, rate in rates.items()}},
+                   "job-path": {**run, "lanes": path}}
+        rows = [line.strip("| ").split(" | ") for line in target_table(results).splitlines() if "per call" in line]
+        self.assertEqual([(row[2], row[-1]) for row in rows], [("0.9 ×", "yes"), ("0.4 ×", "NO"), ("0.6 ×", "yes"), ("7 jobs/s", "–")])
+        for expected in ("| Order by key, hot key: all jobs | 1 | 60 | 0.60 |", "| Scheduled jobs | 1 | – | – |", ") | – | 9 | – | – |"):
+            self.assertIn(expected, page(results))
+
+    def test_only_a_run_on_the_aged_database_is_described_as_such(self):
+        for extra in ({}, {"time_partitions": 95}):
+            self.assertEqual("aged-database" in page({"sql-queue": {**self.results["sql-queue"], "extra": extra}}), bool(extra))
+
     def test_a_backlog_is_not_presented_as_latency(self):
         run = {**self.results["end-to-end"], "lanes": {"gateway": [{"p50_ms": 2.58}], "kafka": [{"p50_ms": 2883}]}}
         self.assertIn("| Gateway, rows | 2.6 ms |", report.headline({"end-to-end": run}))

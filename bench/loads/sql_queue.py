@@ -1,13 +1,12 @@
-"""SQL `receive` and `ack` against pgmq's `read` and `delete`, in one database."""
+"""SQL `receive` and `ack` against pgmq's `read` and `delete`, in one aged database."""
 
 import contextlib
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from load import Found, Row, thousands, times
-from peers import gateway_on_new_database
 from queue_driver import PARTITIONS, PER_CALL, Queues, install_pgmq
-from queue_load import Lane, QueueLoad, drain, open_pools, throughput_target, vacuum, warm_up
+from queue_load import AgedQueueLoad, Lane, drain, open_pools, throughput_target, vacuum
 
 if TYPE_CHECKING:
     from run import Bench
@@ -23,7 +22,7 @@ def pgmq_name(lane: str) -> str:
     return "_".join(lane.replace(",", "").split())
 
 
-class SqlQueue(QueueLoad):
+class SqlQueue(AgedQueueLoad):
     name = "sql-queue"
 
     def lanes(self, bench: "Bench") -> list[str]:
@@ -34,7 +33,7 @@ class SqlQueue(QueueLoad):
 
     @contextlib.contextmanager
     def prepared(self, bench: "Bench") -> Iterator[dict[str, Lane]]:
-        with gateway_on_new_database(bench, DATABASE) as gateway, Queues() as queues:
+        with self.aged_gateway(bench, DATABASE) as gateway, Queues() as queues:
             self.install(bench)
             lanes = {}
             for name in self.lanes(bench):
@@ -46,7 +45,7 @@ class SqlQueue(QueueLoad):
                 lanes[name].fill(bench.sizes)
             vacuum(bench, DATABASE)
             open_pools(lanes.values())
-            warm_up(bench, lanes.values())
+            self.warm_up(bench, lanes.values())
             yield lanes
             drain(lanes.values())
 
@@ -62,4 +61,4 @@ class SqlQueue(QueueLoad):
             row.behind += f"; one partition {thousands(found.median(f'one partition, {per_call}', 'records_per_s'))}"
             row.peers = f"vacuumed pgmq {times(found.ratio('records_per_s', f'gateway, {per_call}', f'vacuumed pgmq, {per_call}'))}"
             rows.append(row)
-        return rows
+        return [*rows, *self.memory_rows(found)]

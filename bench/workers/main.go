@@ -1,10 +1,10 @@
 // Fills one queue and runs pools of workers on it. Every pool receives every record.
 //
-//	workers -topic NAME -workers N [-database URL] [-bootstrap HOST:PORT -partitions N]
+//	workers -topic NAME -workers N [-database URL] [-bootstrap HOST:PORT -partitions N] [-mix NAME -keys N] [-producers N]
 //
-// Without -bootstrap, the queue is a pgmq queue. A pool is named after its kind: pgmq, sql, share or consumer. Each line
-// of standard input is a command, and the program prints a JSON object when the command has finished. Any failure ends
-// the program, including a record that one pool receives twice.
+// Without -bootstrap, the queue belongs to pgmq or River. A pool is named after its kind: pgmq, river, sql, share or
+// consumer. Each line of standard input is a command, and the program prints a JSON object when the command has
+// finished. Any failure ends the program, including a record that one pool receives twice or out of its key's order.
 //
 //	fill COUNT               adds records, in batches of 100
 //	open POOL                connects the workers of a pool
@@ -12,6 +12,8 @@
 //	take POOL COUNT PER_CALL receives and acknowledges at least COUNT records
 //	drain POOL               receives all remaining records
 //	ping POOL COUNT          produces single records to the waiting pool and measures their latency
+//	path POOL COUNT PER_CALL RATE
+//	                         enqueues jobs from SQL while the pool works; the only measurement for River
 //	flow RATE                starts producing RATE records per second, which all pools receive
 //	stop                     ends the flow
 package main
@@ -38,6 +40,9 @@ var (
 	topic      = flag.String("topic", "", "an empty topic or pgmq queue")
 	partitions = flag.Int("partitions", 1, "the topic's partition count")
 	workers    = flag.Int("workers", 1, "the number of workers in each pool")
+	producers  = flag.Int("producers", 1, "the number of producers of the path command")
+	mix        = flag.String("mix", plain, "the priorities and keys of a topic's records; see mix.go")
+	keys       = flag.Int("keys", 1, "the number of keys, without the hot key")
 )
 
 type result map[string]float64
@@ -63,9 +68,11 @@ func main() {
 		case "take":
 			response = pools[words[1]].take(number(2), number(3))
 		case "drain":
-			pools[words[1]].drain(producer.count)
+			response = pools[words[1]].drain(producer.count)
 		case "ping":
 			response = ping(producer, pools[words[1]], number(2))
+		case "path":
+			response = path(producer, pools[words[1]], number(2), number(3), number(4))
 		case "flow":
 			stopFlow = flow(producer, pools, number(1))
 		case "stop":

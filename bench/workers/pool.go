@@ -17,6 +17,9 @@ type worker interface {
 // A pool is the workers of one group. They work only during a command, so that several pools can take turns.
 type pool struct {
 	workers []worker
+	jobs    jobSystem
+	// The total duration of take.
+	seconds float64
 
 	mutex    sync.Mutex
 	seen     []bool
@@ -32,8 +35,13 @@ func newPool(kind string) *pool {
 		configureShareGroup()
 	}
 	pool := &pool{}
-	for index := range *workers {
-		pool.workers = append(pool.workers, newWorker(index))
+	if kind != "river" {
+		for index := range *workers {
+			pool.workers = append(pool.workers, newWorker(index))
+		}
+	}
+	if *database != "" {
+		pool.jobs = newJobSystem(kind, pool.workers)
 	}
 	return pool
 }
@@ -42,6 +50,9 @@ func newPool(kind string) *pool {
 func (pool *pool) record(ids []int) int {
 	pool.mutex.Lock()
 	defer pool.mutex.Unlock()
+	if isKeyed() {
+		checkOrder(ids, pool.seen)
+	}
 	for _, id := range ids {
 		if id >= len(pool.seen) {
 			pool.seen = append(pool.seen, make([]bool, id+1)...)
@@ -50,8 +61,10 @@ func (pool *pool) record(ids []int) int {
 			log.Fatalf("record %d was received twice", id)
 		}
 		pool.seen[id] = true
+		if isCounted(id) {
+			pool.received++
+		}
 	}
-	pool.received += len(ids)
 	pool.calls += min(len(ids), 1)
 	return pool.received
 }
@@ -81,12 +94,18 @@ func (pool *pool) take(count, perCall int) result {
 	received, calls, start := pool.received, pool.calls, time.Now()
 	running, stop := context.WithTimeout(context.Background(), waitTimeout)
 	defer stop()
-	pool.start(running, perCall, 0, func(total int) {
+	var idle time.Duration
+	if isKeyed() {
+		// Workers that find only busy keys would otherwise take the CPU from the others.
+		idle = pollInterval
+	}
+	pool.start(running, perCall, idle, func(total int) {
 		if total >= received+count {
 			stop()
 		}
 	})()
 	seconds, records := time.Since(start).Seconds(), pool.received-received
+	pool.seconds += seconds
 	if records < count {
 		log.Fatalf("received only %d of %d records", records, count)
 	}
@@ -97,13 +116,18 @@ func (pool *pool) take(count, perCall int) result {
 	}
 }
 
-func (pool *pool) drain(produced int) {
-	if pool.received < produced {
-		pool.take(produced-pool.received, batchRecords)
+// drain returns the rate of all of the pool's takes together, if there were any.
+func (pool *pool) drain(produced int) result {
+	if remaining := produced/recordsPerCounted() - pool.received; remaining > 0 {
+		pool.take(remaining, batchRecords)
 	}
 	for id := range produced {
-		if id >= len(pool.seen) || !pool.seen[id] {
+		if isCounted(id) && (id >= len(pool.seen) || !pool.seen[id]) {
 			log.Fatalf("record %d was not received", id)
 		}
 	}
+	if pool.seconds == 0 {
+		return result{}
+	}
+	return result{"overall_per_s": float64(pool.received) / pool.seconds}
 }

@@ -22,6 +22,14 @@ func payload(id int) []byte {
 	return []byte(start + strings.Repeat("x", recordBytes-len(start)-2) + `"}`)
 }
 
+func payloads(first, end int) []string {
+	values := make([]string, 0, end-first)
+	for id := first; id < end; id++ {
+		values = append(values, string(payload(id)))
+	}
+	return values
+}
+
 func idOf(value []byte) int {
 	if len(value) != recordBytes {
 		check(fmt.Errorf("unexpected record: %q", value))
@@ -29,7 +37,7 @@ func idOf(value []byte) int {
 	return must(strconv.Atoi(string(value[len(idPrefix):][:10]))) - idBase
 }
 
-// A producer numbers its records from 0. It has no client if the queue is a pgmq queue.
+// A producer numbers its records from 0. It has no client if the queue is not a topic.
 type producer struct {
 	client  *kgo.Client
 	count   int
@@ -54,7 +62,7 @@ func (producer *producer) fill(count int) {
 		producer.count += count
 		return
 	}
-	for end := producer.count + count; producer.count < end; {
+	for end := producer.count + count*recordsPerCounted(); producer.count < end; {
 		for range *partitions {
 			producer.addBatch(min(batchRecords, end-producer.count))
 		}
@@ -66,6 +74,7 @@ func (producer *producer) fill(count int) {
 func (producer *producer) addBatch(records int) {
 	for range records {
 		record := &kgo.Record{Topic: *topic, Partition: int32(producer.batches % *partitions), Value: payload(producer.count)}
+		applyMix(record, producer.count)
 		producer.client.Produce(context.Background(), record, func(_ *kgo.Record, err error) { check(err) })
 		producer.count++
 	}

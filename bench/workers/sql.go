@@ -76,10 +76,7 @@ func (*sqlWorker[R]) flush() {}
 func fillPgmq(first, count int) {
 	connection := connect()
 	for start, end := first, first+count; start < end; start += 10_000 {
-		var messages []string
-		for id := start; id < min(start+10_000, end); id++ {
-			messages = append(messages, string(payload(id)))
-		}
+		messages := payloads(start, min(start+10_000, end))
 		must(connection.Exec(context.Background(), "SELECT count(*) FROM pgmq.send_batch($1, $2::text[]::jsonb[])", *topic, messages))
 	}
 	check(connection.Close(context.Background()))

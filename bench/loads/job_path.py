@@ -1,0 +1,66 @@
+"""Jobs from `enqueue` to `ack`, beside pgmq and River in the same aged database."""
+
+import contextlib
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from load import Found, Row, Sizes, milliseconds, thousands
+from queue_driver import PER_CALL, Queues, install_pgmq
+from queue_load import AgedQueueLoad, Lane, drain, open_pools, records_per_round, vacuum
+
+if TYPE_CHECKING:
+    from run import Bench
+
+DATABASE = "job_path"
+#: The pool of each system.
+SYSTEMS = {"gateway": "sql", "pgmq": "pgmq", "River": "river"}
+PACED = "paced"
+#: Jobs per call, for producers and workers alike.
+MODES = {"batches": PER_CALL, "single": 1, PACED: 1}
+
+
+@dataclass(frozen=True)
+class PathLane(Lane):
+    is_paced: bool = False
+
+    def take(self, sizes: Sizes) -> dict[str, float]:
+        """A paced round lasts one second."""
+        rate = sizes.job_paced_per_s if self.is_paced else 0
+        return self.queue.call(f"path {self.pool} {rate or records_per_round(sizes, self.per_call)} {self.per_call} {rate}")
+
+
+class JobPath(AgedQueueLoad):
+    name = "job-path"
+
+    def lanes(self, bench: "Bench") -> list[str]:
+        return [f"{system}, {mode}" for mode in MODES for system in SYSTEMS]
+
+    @contextlib.contextmanager
+    def prepared(self, bench: "Bench") -> Iterator[dict[str, Lane]]:
+        with self.aged_gateway(bench, DATABASE) as gateway, Queues() as stack:
+            install_pgmq(bench.postgres, DATABASE)
+            queues = {"gateway": stack.topic(gateway), "pgmq": stack.pgmq(bench.postgres, DATABASE, "jobs"),
+                      "River": stack.river(bench.postgres, DATABASE)}
+            lanes: dict[str, Lane] = {f"{system}, {mode}": PathLane(queues[system], pool, per_call, mode == PACED)
+                                      for mode, per_call in MODES.items() for system, pool in SYSTEMS.items()}
+            open_pools(lanes.values())
+            self.warm_up(bench, lanes.values())
+            vacuum(bench, DATABASE)
+            yield lanes
+            drain(lanes.values())
+
+    def start_round(self, bench: "Bench", number: int) -> list[str]:
+        # Autovacuum runs only once a minute, so the peers would be measured with the dead rows of several rounds.
+        bench.postgres.sql(DATABASE, "VACUUM (INDEX_CLEANUP ON, ANALYZE) pgmq.q_jobs, river_job")
+        return list(super().start_round(bench, number))
+
+    def rows(self, found: Found) -> list[Row]:
+        rows = []
+        for mode, per_call in MODES.items():
+            title, metric, unit, show = (("median latency", "ack_p50_ms", "ms", milliseconds) if mode == PACED else
+                                         (f"{per_call} per call", "records_per_s", "jobs/s", thousands))
+            peers = "; ".join(f"{peer} {show(found.median(f'{peer}, {mode}', metric))}" for peer in SYSTEMS if peer != "gateway")
+            rows.append(Row(load=f"enqueue to ack, {title}", figure="none", value=found.median(f"gateway, {mode}", metric), unit=unit,
+                            limit=None, at_least=mode != PACED, behind=peers))
+        return [*rows, *self.memory_rows(found)]
