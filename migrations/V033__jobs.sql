@@ -63,6 +63,8 @@ CREATE TABLE IF NOT EXISTS __SCHEMA__.__PREFIX___kafka_queue_layout (
     times         timestamptz[] NOT NULL,
     -- last_seqs[p + 1] is the last enqueue_seq of priority p, or 0. NULL if all records have priority 5.
     last_seqs     bigint[],
+    -- The value of kafka_backdate_seq that is part of token.
+    backdated_rows bigint       NOT NULL,
     PRIMARY KEY (topic_id, partition_id)
 );
 

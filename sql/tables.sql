@@ -354,6 +354,7 @@ CREATE TABLE queue.metadata_queue_kafka_queue_layout (
     end_seqs bigint[] NOT NULL,
     times timestamptz[] NOT NULL,
     last_seqs bigint[],
+    backdated_rows bigint NOT NULL,
     PRIMARY KEY (topic_id, partition_id),
     FOREIGN KEY (topic_id) REFERENCES queue.metadata_queue_topic(id) ON DELETE CASCADE
 );

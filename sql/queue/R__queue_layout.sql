@@ -168,7 +168,8 @@ SET enable_incremental_sort = off
 SET jit = off
 AS $$
 DECLARE
-    recent CONSTANT timestamptz := (SELECT coalesce(max(r.upper_at), '-infinity') FROM __SCHEMA__.__PREFIX___kafka_time_ranges() r WHERE r.upper_at <= horizon);
+    recent    CONSTANT timestamptz := (SELECT coalesce(max(r.upper_at), '-infinity') FROM __SCHEMA__.__PREFIX___kafka_time_ranges() r WHERE r.upper_at <= horizon);
+    backdated CONSTANT bigint := coalesce(pg_sequence_last_value('__SCHEMA__.__PREFIX___kafka_backdate_seq'), 0);
 BEGIN
     -- Skips a topic that is being deleted, or that another gateway is refreshing.
     PERFORM FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = topic FOR KEY SHARE SKIP LOCKED;
@@ -181,7 +182,8 @@ BEGIN
     SELECT topic, p.id, new_token, recent, now(), coalesce(old.end_seqs, '{}'), old.times || recent,
            (SELECT ARRAY(SELECT coalesce(f.last_seqs[array_position(f.priorities, n)], 0) FROM generate_series(0, 9) n)
               FROM (SELECT array_agg(f.priority) AS priorities, array_agg(f.last_seq) AS last_seqs
-                      FROM __SCHEMA__.__PREFIX___kafka_queue_find_priorities(topic, p.id, p.id, '-infinity', recent) f HAVING count(*) > 0) f)
+                      FROM __SCHEMA__.__PREFIX___kafka_queue_find_priorities(topic, p.id, p.id, '-infinity', recent) f HAVING count(*) > 0) f),
+           backdated
       FROM __SCHEMA__.__PREFIX___topic t
      CROSS JOIN LATERAL generate_series(0, t.partition_count - 1) p(id)
      -- An index scan would visit every row that retention has deleted since the last VACUUM.
@@ -196,6 +198,6 @@ BEGIN
                            WHERE m.topic_id = topic AND m.partition_id = p.id AND m.enqueue_seq >= first.seq
                              AND m.enqueued_at >= r.lower_at AND m.enqueued_at < r.upper_at
                            ORDER BY m.enqueue_seq DESC LIMIT 1) last) e) old
-     WHERE t.id = topic;
+     WHERE t.id = topic AND (SELECT __SCHEMA__.__PREFIX___kafka_queue_token() = new_token);
 END
 $$;

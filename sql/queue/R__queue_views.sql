@@ -1,10 +1,11 @@
--- Views of the queues. They call no function that reads a table, which would need the caller's privileges.
+-- Views of the queues. They call none of the gateway's functions, which would need the caller's privileges.
 -- unnest(ARRAY(...)) and "x + 0 = x" lower the row estimates, as in R__views.sql, to avoid JIT compilation.
 
 -- step: where each queue stands
 -- One row per partition of every topic that a group reads as a queue, including partitions that it has not visited. If
 -- is_current is false, consumer_offset is the only valid state. The log bounds repeat kafka_queue_log. Unlike
--- stored_cursors, cursors are never below the log start.
+-- stored_cursors, cursors are never below the log start. sinces has the result of kafka_queue_since for each cursor. A view cannot compute
+-- the backdate token, so it checks only the counter in it, and the age of the layout.
 CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___kafka_queue_position AS
 SELECT g.consumer_group, g.topic_id, p.partition_id, q.id AS queue_id, c.is_current, coalesce(o.offset_value, 0) AS committed,
        CASE WHEN c.is_current THEN s.deliveries END AS deliveries,
@@ -16,7 +17,9 @@ SELECT g.consumer_group, g.topic_id, p.partition_id, q.id AS queue_id, c.is_curr
               AND m.enqueued_at >= coalesce(l.recent_from, '-infinity')
             ORDER BY m.enqueue_seq DESC LIMIT 1)) AS end_seq,
        CASE WHEN c.is_current THEN s.cursors ELSE array_fill(coalesce(o.offset_value, 0), ARRAY[10]) END AS stored_cursors,
-       ROW(l.*)::__SCHEMA__.__PREFIX___kafka_queue_layout AS layout, k.purged_seq
+       ARRAY(SELECT coalesce(CASE WHEN i <> 6 AND b.cursors[i] >= coalesce(l.last_seqs[i], 0) THEN l.recent_from
+                                  ELSE l.times[width_bucket(b.cursors[i] + 1, l.end_seqs) + 1] END, '-infinity') FROM generate_series(1, 10) i) AS sinces,
+       l.end_seqs, l.times, k.purged_seq
   FROM (SELECT DISTINCT consumer_group, topic_id FROM __SCHEMA__.__PREFIX___kafka_queue) g
   JOIN __SCHEMA__.__PREFIX___topic t ON t.id = g.topic_id AND t.kafka_deleted_at IS NULL
  CROSS JOIN LATERAL unnest(ARRAY(SELECT generate_series(0, t.partition_count - 1))) p(partition_id)
@@ -26,7 +29,9 @@ SELECT g.consumer_group, g.topic_id, p.partition_id, q.id AS queue_id, c.is_curr
   LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition k ON k.topic_id = g.topic_id AND k.partition_id = p.partition_id
   LEFT JOIN __SCHEMA__.__PREFIX___kafka_queue_publication n ON n.queue_id = q.id
   LEFT JOIN LATERAL (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_layout l WHERE l.topic_id = g.topic_id AND l.partition_id = p.partition_id
-                        AND l.token = (SELECT __SCHEMA__.__PREFIX___kafka_queue_token()) AND l.recent_from < now() - interval '10 minutes' LIMIT 1) l ON true
+                        AND l.created_at BETWEEN now() - interval '2 hours' AND statement_timestamp()
+                        AND l.backdated_rows = (SELECT coalesce(pg_sequence_last_value('__SCHEMA__.__PREFIX___kafka_backdate_seq'), 0)
+                                                 WHERE has_sequence_privilege('__SCHEMA__.__PREFIX___kafka_backdate_seq'::regclass, 'USAGE')) LIMIT 1) l ON true
  CROSS JOIN LATERAL (SELECT coalesce(NOT s.is_handed_over AND coalesce(o.offset_value >= coalesce(n.published_seq, s.published_seq), true),
                                      false) AS is_current) c
  CROSS JOIN LATERAL (SELECT ARRAY(SELECT greatest(CASE WHEN c.is_current THEN s.cursors[i] END, o.offset_value, coalesce(k.log_start_seq, 1) - 1)
@@ -72,7 +77,7 @@ SELECT p.*,
                        WHERE m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.priority <> 5 AND m.priority = lane
                          AND m.enqueue_seq > least(p.cursors[6], p.cursors[lane + 1])
                          AND m.enqueue_seq <= greatest(p.cursors[6], p.cursors[lane + 1])
-                         AND m.enqueued_at >= __SCHEMA__.__PREFIX___kafka_queue_since(p.layout, least(p.cursors[6], p.cursors[lane + 1]) + 1, lane))), 0)
+                         AND m.enqueued_at >= p.sinces[CASE WHEN p.cursors[6] < p.cursors[lane + 1] THEN 6 ELSE lane + 1 END])), 0)
              FROM unnest('{0,1,2,3,4,6,7,8,9}'::int[]) lane WHERE p.cursors[6] <> p.cursors[lane + 1]) AS backlog,
        (SELECT count(*) FROM __SCHEMA__.__PREFIX___kafka_queue_retained k
          WHERE p.start_seq - 1 > ANY (p.stored_cursors) AND k.topic_id = p.topic_id AND k.partition_id = p.partition_id AND k.deliver_at IS NOT NULL
@@ -116,12 +121,12 @@ SELECT d.consumer_group, d.topic_name AS topic,
                    WHEN t.kafka_has_aborted OR (SELECT k.compacted_seq FROM __SCHEMA__.__PREFIX___kafka_partition k WHERE k.topic_id = p.topic_id AND k.partition_id = p.partition_id) >= head.end_seq
                         OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_epoch_start e WHERE e.topic_id = p.topic_id AND e.partition_id = p.partition_id AND e.start_offset >= head.end_seq - 1)
                    THEN p.stable_seq - head.end_seq - (
-                        SELECT coalesce(sum(__SCHEMA__.__PREFIX___kafka_row_records(m.kafka_flags, m.kafka_batch_records)), 0) FROM __SCHEMA__.__PREFIX___message m
+                        SELECT coalesce(sum(CASE WHEN m.kafka_flags & {FLAG_BATCH} <> 0 THEN m.kafka_batch_records ELSE 1 END), 0) FROM __SCHEMA__.__PREFIX___message m
                          WHERE m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.enqueue_seq >= head.end_seq AND m.enqueue_seq < p.stable_seq
-                           AND m.enqueued_at >= p.since AND (m.priority >= 0 OR m.kafka_flags & {FLAG_BATCH|FLAG_ABORTED} = {FLAG_BATCH}))
+                           AND m.enqueued_at >= p.sinces[6] AND (m.priority >= 0 OR m.kafka_flags & {FLAG_BATCH|FLAG_ABORTED} = {FLAG_BATCH}))
                    ELSE (SELECT count(*) FROM __SCHEMA__.__PREFIX___message m
                           WHERE NOT t.kafka_has_segments AND m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.priority = -1 AND m.payload_bytes = 0
-                            AND m.enqueue_seq >= head.end_seq AND m.enqueue_seq < p.stable_seq AND m.enqueued_at >= p.since) END) AS missing,
+                            AND m.enqueue_seq >= head.end_seq AND m.enqueue_seq < p.stable_seq AND m.enqueued_at >= p.sinces[6]) END) AS missing,
                sum(flight.records) AS in_flight,
                sum(retained.delayed + CASE WHEN NOT p.is_current THEN 0
                    WHEN p.has_deleted THEN (SELECT coalesce(sum(upper(r.seqs) - lower(r.seqs)), 0) FROM __SCHEMA__.__PREFIX___kafka_queue_range r
@@ -131,15 +136,15 @@ SELECT d.consumer_group, d.topic_name AS topic,
                            SELECT FROM __SCHEMA__.__PREFIX___message m
                             WHERE m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.priority = lane AND m.enqueue_seq > p.cursors[lane + 1]
                               AND m.enqueue_seq < p.stable_seq AND m.kafka_deliver_at > statement_timestamp()
-                              AND m.enqueued_at >= __SCHEMA__.__PREFIX___kafka_queue_since(p.layout, p.cursors[lane + 1] + 1, lane) OFFSET 0) m)) AS delayed_backlog,
+                              AND m.enqueued_at >= p.sinces[lane + 1] OFFSET 0) m)) AS delayed_backlog,
                sum(head.delayed + urgent.delayed) AS delayed_estimate,
                sum((SELECT coalesce(sum(c.records), 0) FROM __SCHEMA__.__PREFIX___kafka_queue_count c WHERE c.owner_id = p.queue_id AND c.kind = 'dead')) AS dead,
                min(least(head.oldest, urgent.oldest, retained.oldest, (
                    SELECT least(greatest(m.enqueued_at, m.kafka_deliver_at), statement_timestamp()) FROM __SCHEMA__.__PREFIX___message m
                     WHERE m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.enqueue_seq >= least(due.first_seq, flight.first_expired)
-                      AND m.enqueued_at >= __SCHEMA__.__PREFIX___kafka_queue_since(p.layout, coalesce(least(due.first_seq, flight.first_expired), p.end_seq), 5)
+                      AND m.enqueued_at >= coalesce(p.times[width_bucket(coalesce(least(due.first_seq, flight.first_expired), p.end_seq), p.end_seqs) + 1], '-infinity')
                     ORDER BY m.enqueue_seq LIMIT 1))) AS oldest
-          FROM (SELECT u.*, __SCHEMA__.__PREFIX___kafka_queue_since(u.layout, u.cursors[6] + 1, 5) AS since,
+          FROM (SELECT u.*,
                        greatest(u.cursors[6] + 1, least(u.end_seq, (SELECT min(x.first_seq) FROM __SCHEMA__.__PREFIX___kafka_transaction_partition x
                                                                      WHERE x.topic_id = u.topic_id AND x.partition_id = u.partition_id))) AS stable_seq
                   FROM __SCHEMA__.__PREFIX___kafka_queue_unfinished u OFFSET 0) p
@@ -147,7 +152,7 @@ SELECT d.consumer_group, d.topic_name AS topic,
          CROSS JOIN LATERAL (
                SELECT h.end_seq, greatest(p.end_seq - p.stable_seq, 0) + h.end_seq - 1 - p.cursors[6] - h.records AS missing, h.delayed, h.oldest
                  FROM (SELECT CASE WHEN count(*) < 1000 THEN p.stable_seq ELSE max(m.enqueue_seq) + 1 END AS end_seq,
-                              coalesce(sum(least(__SCHEMA__.__PREFIX___kafka_row_records(m.kafka_flags, m.kafka_batch_records), m.enqueue_seq - p.cursors[6]))
+                              coalesce(sum(least(CASE WHEN m.kafka_flags & {FLAG_BATCH} <> 0 THEN m.kafka_batch_records ELSE 1 END, m.enqueue_seq - p.cursors[6]))
                                        FILTER (WHERE m.lane IS NOT NULL), 0) AS records,
                               count(*) FILTER (WHERE m.lane = 5 AND m.kafka_deliver_at > statement_timestamp()) AS delayed,
                               min(greatest(m.enqueued_at, m.kafka_deliver_at)) FILTER (WHERE m.lane = 5 AND m.kafka_deliver_at > statement_timestamp() IS NOT TRUE) AS oldest
@@ -155,7 +160,7 @@ SELECT d.consumer_group, d.topic_name AS topic,
                                       CASE WHEN m.priority >= 0 THEN m.priority WHEN m.kafka_flags & {FLAG_BATCH|FLAG_ABORTED} = {FLAG_BATCH} THEN 5 END AS lane
                                  FROM __SCHEMA__.__PREFIX___message m
                                 WHERE m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.enqueue_seq > p.cursors[6]
-                                  AND m.enqueue_seq < p.stable_seq AND m.enqueued_at >= p.since
+                                  AND m.enqueue_seq < p.stable_seq AND m.enqueued_at >= p.sinces[6]
                                 ORDER BY m.enqueue_seq LIMIT 1000) m) h) head
          CROSS JOIN LATERAL (
                SELECT count(*) FILTER (WHERE m.kafka_deliver_at > statement_timestamp()) AS delayed,
@@ -164,7 +169,7 @@ SELECT d.consumer_group, d.topic_name AS topic,
                       SELECT m.enqueued_at, m.kafka_deliver_at FROM __SCHEMA__.__PREFIX___message m
                        WHERE m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.priority <> 5 AND m.priority BETWEEN lane AND lane
                          AND m.enqueue_seq > p.cursors[lane + 1] AND m.enqueue_seq < p.stable_seq
-                         AND m.enqueued_at >= __SCHEMA__.__PREFIX___kafka_queue_since(p.layout, p.cursors[lane + 1] + 1, lane)
+                         AND m.enqueued_at >= p.sinces[lane + 1]
                        ORDER BY m.priority, m.enqueue_seq LIMIT 1000) m) urgent
          CROSS JOIN LATERAL (
                SELECT count(*) FILTER (WHERE k.deliver_at > statement_timestamp()) AS delayed, min(k.deliver_at) FILTER (WHERE k.deliver_at <= statement_timestamp()) AS oldest
@@ -178,11 +183,11 @@ SELECT d.consumer_group, d.topic_name AS topic,
          CROSS JOIN LATERAL (
                SELECT coalesce(sum(w.records), 0) AS records, min(w.first_seq) FILTER (WHERE w.records > 0) AS first_seq
                  FROM unnest('{0,1,2,3,4,5,6,7,8,9}'::smallint[]) lane CROSS JOIN LATERAL (
-                      SELECT w.first_seq, __SCHEMA__.__PREFIX___kafka_queue_size(w.seqs) - CASE WHEN NOT w.is_estimate THEN 0 ELSE (
+                      SELECT w.first_seq, (SELECT sum(upper(r) - lower(r)) FROM unnest(ARRAY(SELECT unnest(w.seqs))) r) - CASE WHEN NOT w.is_estimate THEN 0 ELSE (
                                  SELECT count(*) FROM __SCHEMA__.__PREFIX___message m
                                   WHERE m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.priority = lane AND m.enqueue_seq >= w.first_seq
                                     AND m.enqueue_seq < upper(w.seqs) AND w.seqs @> m.enqueue_seq AND m.kafka_deliver_at > statement_timestamp()
-                                    AND m.enqueued_at >= __SCHEMA__.__PREFIX___kafka_queue_since(p.layout, w.first_seq, lane)) END AS records
+                                    AND m.enqueued_at >= coalesce(p.times[width_bucket(w.first_seq, p.end_seqs) + 1], '-infinity')) END AS records
                         FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = p.queue_id AND w.priority = lane AND w.due_at <= statement_timestamp()
                        ORDER BY w.due_at OFFSET 0) w
                 WHERE p.waiting > 0) due

@@ -46,6 +46,8 @@ tests:
       # A record dies while the group moves to another gateway.
       - {series: 'pgqueue_gateway_queue_records{job="j", instance="a", consumergroup="q", topic="t", state="dead"}', values: 3x318}
       - {series: 'pgqueue_gateway_queue_records{job="j", instance="b", consumergroup="q", topic="t", state="dead"}', values: _x319 4x280}
+      - {series: 'pgqueue_gateway_queue_expired_records_total{job="j", instance="a", consumergroup="q", topic="t"}', values: 0x318}
+      - {series: 'pgqueue_gateway_queue_expired_records_total{job="j", instance="b", consumergroup="q", topic="t"}', values: _x319 5x280}
       # The partition moves to another gateway while a transaction is open.
       - {series: 'pgqueue_gateway_open_transaction_offset{job="j", instance="a", topic="t", partition="1"}', values: _x322 5 stale}
       - {series: 'pgqueue_gateway_open_transaction_offset{job="j", instance="b", topic="t", partition="1"}', values: _x323 5x9}
@@ -69,6 +71,7 @@ tests:
           - {labels: '{alertname="TransactionBlocksConsumers"}', value: 1}
           - {labels: '{alertname="QueueBacklogOld"}', value: 1}
           - {labels: '{alertname="QueueRecordsDead"}', value: 1}
+          - {labels: '{alertname="QueueRecordsExpired"}', value: 1}
           - {labels: '{alertname="GroupPastTheEnd"}', value: 1}
           - {labels: '{alertname="NoTimePartitionAhead"}', value: 1}
           - {labels: '{alertname="SnapshotHeld"}', value: 2}

@@ -1,4 +1,4 @@
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, sync::LazyLock, time::Duration};
 
 use sqlx::{AssertSqlSafe, PgConnection};
 use store::{MigrateReport, SchemaProfile, Store, StoreError};
@@ -7,88 +7,13 @@ use testkit::TestDatabase;
 use crate::{ADVISORY_LOCKS, number, run, texts};
 
 pub const DATAHUB_MADE: &str = include_str!("sql/datahub_made.sql");
-pub const SCRIPTS: [&str; 80] = [
-    "V001__pgqueue.sql",
-    "V002__gateway.sql",
-    "V003__groups.sql",
-    "V004__kafka_partition_lease.sql",
-    "V005__leadership.sql",
-    "V006__deleted_topics.sql",
-    "V007__message_by_id.sql",
-    "V008__kafka_partition_deleted.sql",
-    "V009__retention.sql",
-    "V010__deleted_records.sql",
-    "V011__configs.sql",
-    "V012__compaction.sql",
-    "V013__compacted_keys.sql",
-    "V014__segments.sql",
-    "V015__transactions.sql",
-    "V016__outbox.sql",
-    "V017__security.sql",
-    "V018__content_type.sql",
-    "V019__delegation_tokens.sql",
-    "V020__waiting_offsets.sql",
-    "V021__retention_state.sql",
-    "V022__outbox_order.sql",
-    "V023__recovery.sql",
-    "V024__group_members.sql",
-    "V025__queues.sql",
-    "V026__queue_publication.sql",
-    "V027__schema_registry.sql",
-    "V028__backdated_rows.sql",
-    "V029__origin.sql",
-    "V030__restarts.sql",
-    "V031__offsets_by_topic.sql",
-    "V032__gateway_versions.sql",
-    "R__functions.sql",
-    "R__kafka_segments.sql",
-    "R__kafka_transactions.sql",
-    "R__kafka_identify_rows.sql",
-    "R__kafka_add_time_partition.sql",
-    "R__kafka_log_end.sql",
-    "R__kafka_new_producer_id.sql",
-    "R__kafka_lock_partitions.sql",
-    "R__kafka_keep_ends.sql",
-    "R__kafka_refuse_lease.sql",
-    "R__kafka_topic_defaults.sql",
-    "R__kafka_advance_workers.sql",
-    "R__kafka_compaction.sql",
-    "R__kafka_retention_columns.sql",
-    "R__kafka_retention_holds.sql",
-    "R__kafka_retention_limits.sql",
-    "R__kafka_retention.sql",
-    "R__kafka_partman.sql",
-    "R__kafka_sequences.sql",
-    "R__kafka_recovery.sql",
-    "R__designate_primary.sql",
-    "R__decoding.sql",
-    "R__records.sql",
-    "R__send_arguments.sql",
-    "R__send.sql",
-    "R__outbox.sql",
-    "R__topic_config_rules.sql",
-    "R__topic_configs.sql",
-    "R__create_topic.sql",
-    "R__queue_records.sql",
-    "R__queue_state.sql",
-    "R__queue_dead_letters.sql",
-    "R__queue_settle.sql",
-    "R__queue_offsets.sql",
-    "R__queue_handover.sql",
-    "R__queue_scan.sql",
-    "R__queue_partition.sql",
-    "R__queue_acquire.sql",
-    "R__queue_fast_path.sql",
-    "R__queue_views.sql",
-    "R__queue_share.sql",
-    "R__queue_workers.sql",
-    "R__queue_consume.sql",
-    "R__redrive.sql",
-    "R__views.sql",
-    "R__schema_registry.sql",
-    "R__older_gateways.sql",
-    "R__privileges.sql",
-];
+
+/// The scripts of a new database with the lean profile, in the order in which `script.rs` lists them.
+pub static SCRIPTS: LazyLock<Vec<&str>> = LazyLock::new(|| {
+    let listed =
+        include_str!("../../src/schema/migrate/script.rs").lines().filter(|line| line.starts_with("    script!("));
+    std::iter::once("V001__pgqueue.sql").chain(listed.map(|line| line.rsplit('"').nth(1).unwrap())).collect()
+});
 
 pub async fn datahub_made() -> (TestDatabase, PgConnection) {
     let database = TestDatabase::empty().await;
@@ -131,6 +56,8 @@ async fn foreign_keys(sql: &mut PgConnection) -> BTreeSet<String> {
     texts(sql, keys).await.into_iter().map(short).collect()
 }
 
+const DELAYED_INDEX: &str = "CREATE INDEX idx_metadata_queue_message_kafka_delayed ON ONLY metadata_queue_message \
+     USING btree (topic_id, partition_id, priority, enqueue_seq, kafka_deliver_at) WHERE (kafka_deliver_at IS NOT NULL)";
 const PRODUCER_INDEX: &str = "CREATE INDEX idx_metadata_queue_message_kafka_producer ON ONLY metadata_queue_message \
      USING btree (topic_id, partition_id, kafka_producer_id, enqueue_seq) WHERE (kafka_producer_id IS NOT NULL)";
 const UNIQUE_SEQ: &str = "CREATE UNIQUE INDEX metadata_queue_message_topic_id_partition_id_enqueue_seq_en_key \
@@ -147,6 +74,7 @@ async fn the_lean_profile_has_the_keys_of_d5_and_no_others() {
              USING btree (topic_id, partition_id, priority, enqueue_seq) WHERE (priority <> 5)",
             "CREATE INDEX idx_metadata_queue_message_enqueued_brin ON ONLY metadata_queue_message USING brin (enqueued_at)",
             "CREATE INDEX idx_metadata_queue_message_id ON ONLY metadata_queue_message USING btree (id)",
+            DELAYED_INDEX,
             PRODUCER_INDEX,
             UNIQUE_SEQ,
         ]
@@ -167,6 +95,7 @@ async fn the_datahub_profile_has_the_keys_that_datahub_makes() {
             "CREATE INDEX idx_metadata_queue_message_dequeue ON ONLY metadata_queue_message \
              USING btree (topic_id, partition_id, priority, enqueue_seq)",
             "CREATE INDEX idx_metadata_queue_message_enqueued_brin ON ONLY metadata_queue_message USING brin (enqueued_at)",
+            DELAYED_INDEX,
             PRODUCER_INDEX,
             "CREATE UNIQUE INDEX metadata_queue_message_pkey ON ONLY metadata_queue_message \
              USING btree (id, enqueued_at)",
@@ -216,7 +145,7 @@ async fn both_profiles_have_the_same_columns_and_checks() {
 #[tokio::test]
 async fn a_second_run_changes_nothing_and_waits_for_nobody() {
     let database = TestDatabase::empty().await;
-    assert_eq!(migrate(database.store()).await.applied, SCRIPTS);
+    assert_eq!(migrate(database.store()).await.applied, *SCRIPTS);
     let mut sql = database.connection().await;
     let objects =
         "SELECT oid::text || relname || xmin FROM pg_class WHERE relnamespace = 'queue'::regnamespace ORDER BY 1";
@@ -234,7 +163,7 @@ async fn eight_gateways_that_start_at_once_migrate_once() {
     let stores: Vec<Store> = (0..8).map(|_| Store::connect(database.config()).unwrap()).collect();
     let reports = futures::future::join_all(stores.iter().map(migrate)).await;
     let applied: Vec<&String> = reports.iter().flat_map(|report| &report.applied).collect();
-    assert_eq!(applied, SCRIPTS);
+    assert_eq!(applied, *SCRIPTS);
     let made: Vec<_> = reports.iter().flat_map(|report| &report.time_partitions.created).collect();
     assert_eq!(made.len(), 5, "{made:?}");
     for (report, store) in reports.iter().zip(&stores) {
@@ -254,7 +183,7 @@ async fn a_changed_script_is_refused_and_a_changed_function_replaced() {
     run(&mut sql, &format!("UPDATE {ledger} SET checksum = 'old' WHERE script LIKE 'R%'")).await;
     let missing = database.store().schema.schema_status().await.unwrap().missing;
     assert!(missing[0].contains("R__functions.sql is not applied"), "{missing:?}");
-    let functions: Vec<&str> = SCRIPTS.into_iter().filter(|script| script.starts_with('R')).collect();
+    let functions: Vec<&str> = SCRIPTS.iter().copied().filter(|script| script.starts_with('R')).collect();
     assert_eq!(migrate(database.store()).await.applied, functions);
 
     run(&mut sql, &format!("UPDATE {ledger} SET checksum = 'other' WHERE script LIKE 'V002%'")).await;

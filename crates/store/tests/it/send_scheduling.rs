@@ -76,11 +76,11 @@ async fn the_last_row_keeps_its_schedule_when_its_time_partition_is_dropped() {
     yesterday(&mut sql).await;
     let idle = topic(&database, "idle", 1, &[], "retention_max_age_seconds = 60").await;
     write(&mut sql, &idle, 0, 1..=3, -100).await;
-    run(&mut sql, "UPDATE queue.metadata_queue_message SET priority = 1, kafka_deliver_at = '2100-01-01'").await;
+    run(&mut sql, "UPDATE queue.metadata_queue_message SET priority = 1, kafka_deliver_at = '2000-01-01'").await;
     let store = clock(&database, 3_600).await;
     assert_eq!(moved(&store).await.len(), 1);
     assert_eq!(store.retention.drop_time_partition().await.unwrap().as_deref(), Some("yesterday"));
     let kept =
-        "SELECT enqueue_seq FROM queue.metadata_queue_message WHERE priority = 1 AND kafka_deliver_at = '2100-01-01'";
+        "SELECT enqueue_seq FROM queue.metadata_queue_message WHERE priority = 1 AND kafka_deliver_at = '2000-01-01'";
     assert_eq!(number(&mut sql, kept).await, 3);
 }

@@ -92,7 +92,7 @@ fn is_checked(name: &str, growth: Growth) -> bool {
     if lists("grows with the history", name) {
         return growth == Growth::Backlog;
     }
-    !lists("not on a request path", name) && !lists("queues", name)
+    !lists("not on a request path", name)
 }
 
 /// The name in the statement's closing comment, or else the start of its text.

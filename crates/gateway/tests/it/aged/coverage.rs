@@ -17,7 +17,7 @@ use super::{
 };
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
-const EXEMPT: [&str; 3] = ["not on a request path", "queues", "not measured"];
+const EXEMPT: [&str; 2] = ["not on a request path", "not measured"];
 
 pub(super) async fn omissions(deployment: Deployment, passes: [&Costs; 2]) -> Vec<String> {
     let (statements, other_files, functions) = (statements(), files_with_other_sql(), functions());

@@ -18,7 +18,10 @@ use kafka_protocol::messages::{
 };
 use serde_json::Value;
 use sqlx::PgConnection;
-use store::{Acl, DelegationToken, Isolation, Offset, PartitionKey, ReadLimit, Reader};
+use store::{
+    AcknowledgeType, Acknowledgements, Acl, AcquireRequest, DelegationToken, Isolation, Offset, PartitionKey,
+    ReadLimit, Reader, ShareMember,
+};
 use testkit::{Age, Client, TestGateway, Wait};
 use wire::batch::{BatchBuilder, ProducerFields, TimestampType};
 
@@ -70,6 +73,41 @@ impl Workload {
         self.samples(&topic("skewed-9")).await;
         self.security(gateway).await;
         self.script(gateway, prefix).await;
+        self.share_group(gateway, &topic("jobs")).await;
+    }
+
+    /// A share group that starts ten records before the end of the topic.
+    async fn share_group(&mut self, gateway: &TestGateway, topic: &str) {
+        let (key, store) = (self.first_partition(topic).await, gateway.database().store());
+        let (group_id, queues) = ("share", &store.queues);
+        let start = Offset::new((store.log.ends(&[key]).await.unwrap()[&key].high.get() - 10).max(0));
+        queues.share_position(group_id, key.topic_id).await.unwrap();
+        queues.start(group_id, key.topic_id, &[start]).await.unwrap();
+        let member = ShareMember { group_id, owner: "member", lock_duration_ms: 60_000 };
+        let request = AcquireRequest {
+            topic_id: key.topic_id,
+            partitions: &[0],
+            max_records: 3,
+            max_bytes: FETCH_BYTES as usize,
+            max_record_locks: 100,
+            isolation: Isolation::ReadCommitted,
+            whole_batches: false,
+        };
+        let mut acknowledgements = Acknowledgements::new();
+        for outcome in [AcknowledgeType::Accept, AcknowledgeType::Release, AcknowledgeType::Accept] {
+            let acquired = queues.exchange(member, &acknowledgements, Some(request)).await.unwrap().acquired;
+            let runs = acquired.into_values().map(|runs| runs.into_iter().map(|run| (run.offsets, outcome)).collect());
+            acknowledgements = runs.map(|runs| (key, runs)).collect();
+        }
+        queues.release_all(group_id, "member").await.unwrap();
+        queues.start_offsets(group_id).await.unwrap();
+        queues.reset_offsets(group_id, &[(key, start.get())].into()).await.unwrap();
+        queues.delete(group_id, None).await.unwrap();
+    }
+
+    async fn first_partition(&mut self, topic: &str) -> PartitionKey {
+        let query = sqlx::query_scalar("SELECT id FROM queue.metadata_queue_topic WHERE topic_name = $1");
+        PartitionKey::new(query.bind(topic).fetch_one(&mut self.sql).await.unwrap(), 0)
     }
 
     /// A new idempotent producer sends a small and a large batch, each twice.
@@ -163,8 +201,7 @@ impl Workload {
 
     /// The reads of clients with a database role, and those of share consumers.
     async fn read_from_store(&mut self, gateway: &TestGateway, topic: &str) {
-        let query = sqlx::query_scalar("SELECT id FROM queue.metadata_queue_topic WHERE topic_name = $1");
-        let key = PartitionKey::new(query.bind(topic).fetch_one(&mut self.sql).await.unwrap(), 0);
+        let key = self.first_partition(topic).await;
         let log = &gateway.database().store().log;
         let end = log.ends(&[key]).await.unwrap()[&key];
         let limit = ReadLimit { max_bytes: FETCH_BYTES as usize, at_least_one: true };
@@ -203,16 +240,10 @@ impl Workload {
     /// The sample request of every API, so that a new API is measured too.
     async fn samples(&mut self, topic: &str) {
         let topic_id = self.client.call(12, samples::metadata(topic)).await.topics[0].topic_id;
-        // These would wait for earlier passes' members, validate an epoch before all restarts, create empty logs, or
-        // run a queue function whose cost grows with the number of groups.
-        let skipped = [
-            ApiKey::JoinGroup,
-            ApiKey::OffsetForLeaderEpoch,
-            ApiKey::CreatePartitions,
-            ApiKey::DeleteRecords,
-            ApiKey::DescribeShareGroupOffsets,
-        ]
-        .map(|key| key as i16);
+        // These would wait for earlier passes' members, validate an epoch before all restarts, or create empty logs.
+        let skipped =
+            [ApiKey::JoinGroup, ApiKey::OffsetForLeaderEpoch, ApiKey::CreatePartitions, ApiKey::DeleteRecords]
+                .map(|key| key as i16);
         for api in APIS.iter().filter(|api| !skipped.contains(&api.key)) {
             let request = (Sample::of(api.key).request)(api.max, Subject { topic, topic_id, new_topic: "temporary" });
             let response = self.client.call_any(api.key, api.max, &request).await;
