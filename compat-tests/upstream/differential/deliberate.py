@@ -86,6 +86,7 @@ DELIBERATE = {
     r"^consumer_feature: (advertised v.\.SupportedFeatures|validate downgrade to 0)": "group.version is fixed at 1",
     # share_group_heartbeat.rs, share_fetch.rs, the offset APIs of share groups, R__queue_*.sql
     r"^share_membership: .* previous epoch\.Assignment$": "the assignment is repeated, because its response may have been lost",
+    r"^share_assignment: .* members\.(partitions|readers)": "every member gets every partition",
     r"^share_config_validation: errors.deadletterqueue.topic.name='(no-prefix|dlq.a b)' ": "an unusable topic name is rejected",
     r"^share_dead_letter_topic_validation: configure no-prefix ": "an unusable topic name is rejected",
     r"^share_broker_configs: .*(assignment\.interval\.ms|errors\.deadletterqueue\..*)\.ReadOnly$": "startup options",

@@ -6,6 +6,6 @@ mod availability;
 mod cache;
 mod session;
 
-pub(crate) use availability::{Claim, Eagerness, POLL_INTERVAL};
+pub(crate) use availability::{Claim, Eagerness, IdleRequest, POLL_INTERVAL};
 pub(crate) use cache::{FINAL_EPOCH, INITIAL_EPOCH, ShareSessions};
 pub(crate) use session::{SharePartition, ShareSession};

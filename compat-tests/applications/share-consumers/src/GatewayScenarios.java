@@ -1,11 +1,20 @@
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.common.InvalidRecordException;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigResource;
 
 /** Scenarios for SQL workers, priorities and delays, which Apache Kafka does not have, and for prompt compaction. */
 final class GatewayScenarios {
@@ -121,6 +130,50 @@ final class GatewayScenarios {
             queue.send(Map.of(), List.of("soon"), "pgqueue.delay.ms", "2000");
             Queue.expect("second poll", List.of("soon:1"), Queue.next(consumer).stream().map(Queue::delivery).toList());
             Queue.expect("waited for the delay", true, System.currentTimeMillis() - sentAt >= 2000);
+        }
+    }
+
+    /** The client accepts a record below the log start offset. */
+    static void delayBeyondRetention(Queue queue) throws Exception {
+        queue.create(1, Map.of("pgqueue.scheduling.headers", "true", "retention.ms", "1000"), Map.of());
+        queue.send(Map.of(), List.of("reminder"), "pgqueue.delay.ms", "15000");
+        var partition = new TopicPartition(queue.name(), 0);
+        Queue.await("retention", () -> {
+            Thread.sleep(Queue.POLL.toMillis());
+            return queue.admin().listOffsets(Map.of(partition, OffsetSpec.earliest())).partitionResult(partition).get().offset() == 1;
+        });
+        // The record must not expire while the consumer starts.
+        var keep = new AlterConfigOp(new ConfigEntry("retention.ms", "3600000"), AlterConfigOp.OpType.SET);
+        queue.admin().incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.TOPIC, queue.name()), List.of(keep))).all().get();
+        try (var consumer = queue.worker(1)) {
+            for (var type : List.of(AcknowledgeType.RELEASE, AcknowledgeType.ACCEPT)) {
+                var record = Queue.next(consumer).get(0);
+                Queue.expect("record", "0 reminder:" + (type == AcknowledgeType.RELEASE ? 1 : 2), record.offset() + " " + Queue.delivery(record));
+                consumer.acknowledge(record, type);
+                Queue.commit(consumer);
+            }
+        }
+        queue.awaitNoLag();
+    }
+
+    /** One transaction's records are in one of four partitions, and each of four consumers gets some. */
+    static void oneBusyPartition(Queue queue, String databaseUrl) throws Exception {
+        queue.create(4, Map.of(), Map.of());
+        new SqlWorker(databaseUrl, queue).send(2000);
+        var served = ConcurrentHashMap.newKeySet();
+        Callable<Void> work = () -> {
+            try (var consumer = queue.worker(100)) {
+                Queue.next(consumer);
+                served.add(consumer);
+                Queue.await("records for every consumer", () -> {
+                    Thread.sleep(Queue.POLL.toMillis());
+                    return served.size() == 4;
+                });
+            }
+            return null;
+        };
+        for (var finished : Executors.newCachedThreadPool().invokeAll(Collections.nCopies(4, work))) {
+            finished.get();
         }
     }
 }

@@ -35,6 +35,8 @@ public final class Main {
             all.put("compaction", GatewayScenarios::compaction);
             all.put("priorities", GatewayScenarios::priorities);
             all.put("delay", GatewayScenarios::delay);
+            all.put("delay-beyond-retention", GatewayScenarios::delayBeyondRetention);
+            all.put("one-busy-partition", queue -> GatewayScenarios.oneBusyPartition(queue, databaseUrl));
         }
         return all;
     }

@@ -12,6 +12,11 @@ record SqlWorker(String databaseUrl, Queue queue) {
             .map(row -> new Job(row[0], row[1], Integer.parseInt(row[2]))).toList();
     }
 
+    /** Sends records without keys in one transaction. */
+    void send(int count) throws Exception {
+        run("SELECT count(queue.metadata_queue_send_text('%s', NULL, n::text)) FROM generate_series(1, %d) n".formatted(queue.name(), count));
+    }
+
     /** `function` is ack or nack. */
     void settle(String function, List<Job> jobs) throws Exception {
         var receipts = jobs.stream().map(job -> "'" + job.receipt() + "'").collect(Collectors.joining(", "));

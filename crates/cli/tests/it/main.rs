@@ -19,6 +19,7 @@ mod cut_off;
 mod datahub;
 mod disk_full;
 mod drift;
+mod expiry_log;
 mod failed_logins;
 mod failover_clients;
 mod half_open;

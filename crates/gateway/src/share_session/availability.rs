@@ -7,7 +7,7 @@
 
 use std::{
     collections::HashMap,
-    sync::{Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -27,7 +27,12 @@ const RETENTION: Duration = Duration::from_secs(60);
 pub(crate) struct Availability {
     state: Mutex<State>,
     signaled: Notify,
+    idle: IdleRequest,
 }
+
+/// Counts a request as idle until it is dropped.
+#[derive(Debug, Default)]
+pub(crate) struct IdleRequest(Arc<()>);
 
 #[derive(Debug, Default)]
 struct State {
@@ -98,6 +103,20 @@ impl Availability {
             state.pruned_at = Some(now);
         }
         Some(Claim { availability: self, partitions: due.into_iter().map(|(key, ..)| key).collect() })
+    }
+
+    /// For a request that starts to wait for records.
+    pub(crate) fn register_idle(&self) -> IdleRequest {
+        IdleRequest(Arc::clone(&self.idle.0))
+    }
+
+    /// The most records that a request may acquire. While other requests are idle, the group's sessions get equal parts
+    /// of a partition's record locks. Otherwise a few members could hold all of them for as long as the backlog lasts.
+    pub(crate) fn fair_share(self: &Arc<Self>, max_record_locks: i32, is_idle: bool) -> i32 {
+        // The cache holds one reference, and each session another.
+        let sessions = (Arc::strong_count(self) - 1).max(1);
+        let are_others_idle = Arc::strong_count(&self.idle.0) > 1 + usize::from(is_idle);
+        if are_others_idle { (max_record_locks / sessions as i32).max(1) } else { i32::MAX }
     }
 
     /// Whether any of the partitions is likely to have records.

@@ -12,7 +12,7 @@ use crate::{
     two_gateways::{Second, any_port},
 };
 
-async fn until_waiting(address: std::net::SocketAddr, requests: u32) {
+pub(crate) async fn until_waiting(address: std::net::SocketAddr, requests: u32) {
     metrics::until(address, |found| found["kafka_parked_fetches"] == f64::from(requests)).await;
 }
 

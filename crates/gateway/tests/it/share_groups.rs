@@ -83,7 +83,7 @@ async fn members_share_partitions_without_leases_and_survive_a_restart() {
     let assignments = before.members.iter().flat_map(|member| &member.assignment.topic_partitions);
     let mut partitions: Vec<&[i32]> = assignments.map(|topic| &topic.partitions[..]).collect();
     partitions.sort();
-    assert_eq!(partitions, [[0], [0], [1], [1]]);
+    assert_eq!(partitions, [[0, 1]; 4]);
     assert_eq!(list(&mut client).await, ["g share share Stable"]);
     let leases = sqlx::query_scalar::<_, i64>("SELECT count(*) FROM queue.metadata_queue_kafka_partition_lease");
     assert_eq!(leases.fetch_one(&mut gateway.database().connection().await).await.unwrap(), 0);

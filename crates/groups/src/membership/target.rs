@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::{Entry, Epochs, Membership, Subscription, member::hash_topics};
 use crate::{
-    assignor::Subscriber,
+    assignor::{Subscriber, simple},
     partition::Partition,
     time::Millis,
     topics::{TopicSet, TopicSource},
@@ -19,15 +19,15 @@ impl<S: Clone + PartialEq> Membership<S> {
     /// Resolves the subscription of `member_id` if it is new, and all subscriptions if the source has changed. Bumps
     /// the group epoch if a member's topics or their partition counts differ from before.
     pub(crate) fn resolve_subscriptions(&mut self, source: &dyn TopicSource, member_id: &str) {
-        self.resolve(source, member_id, 1);
+        self.resolve(source, member_id, Self::is_target_complete);
     }
 
-    /// The same for a group whose members can share a partition.
+    /// The same for a share group. A loaded target is also replaced if an earlier release computed it differently.
     pub(crate) fn resolve_shared_subscriptions(&mut self, source: &dyn TopicSource, member_id: &str) {
-        self.resolve(source, member_id, usize::MAX);
+        self.resolve(source, member_id, |members| members.changed_targets(simple::assign).is_empty());
     }
 
-    fn resolve(&mut self, source: &dyn TopicSource, member_id: &str, max_owners: usize) {
+    fn resolve(&mut self, source: &dyn TopicSource, member_id: &str, is_target_valid: fn(&Self) -> bool) {
         let outdated: Vec<String> = if self.resolved_version != Some(source.version()) {
             self.entries.keys().cloned().collect()
         } else if self.entries.get(member_id).is_some_and(|entry| entry.topics.is_none()) {
@@ -53,14 +53,14 @@ impl<S: Clone + PartialEq> Membership<S> {
                 (entry.topics, entry.member.topics_hash) = (Some(topics), hash);
             }
         }
-        if is_first && !self.is_assigning() && !self.is_target_complete(max_owners) {
+        if is_first && !self.is_assigning() && !is_target_valid(self) {
             self.bump_epoch();
         }
     }
 
     /// Whether every subscribed partition is in a target. Loaded rows can violate this if some were deleted, or if
     /// PostgreSQL lost some writes in a failover.
-    fn is_target_complete(&self, max_owners: usize) -> bool {
+    fn is_target_complete(&self) -> bool {
         let mut topics = TopicSet::new();
         let mut targets: BTreeMap<Partition, usize> = BTreeMap::new();
         for entry in self.entries.values() {
@@ -69,7 +69,7 @@ impl<S: Clone + PartialEq> Membership<S> {
         }
         let mut all =
             topics.into_iter().flat_map(|(topic_id, n)| (0..n).map(move |index| Partition { topic_id, index }));
-        all.all(|partition| targets.get(&partition).is_some_and(|owners| *owners <= max_owners))
+        all.all(|partition| targets.get(&partition) == Some(&1))
     }
 
     /// Whether the member's resolved subscription includes the topic.
@@ -95,6 +95,20 @@ impl<S: Clone + PartialEq> Membership<S> {
 
     /// Computes the target assignment for the group epoch. The subscriptions must be resolved.
     pub(crate) fn assign(&mut self, now: Millis, assignor: impl FnOnce(&[Subscriber<'_>]) -> Vec<BTreeSet<Partition>>) {
+        for (member_id, target) in self.changed_targets(assignor) {
+            self.record_write(&member_id);
+            if let Some(entry) = self.entries.get_mut(&member_id) {
+                entry.member.target = target;
+            }
+        }
+        self.epochs = Epochs { assignment: self.epochs.group, assigned_at: Some(now), ..self.epochs };
+    }
+
+    /// The members whose targets the assignor would change, with their new targets.
+    fn changed_targets(
+        &self,
+        assignor: impl FnOnce(&[Subscriber<'_>]) -> Vec<BTreeSet<Partition>>,
+    ) -> Vec<(String, BTreeSet<Partition>)> {
         let no_topics = TopicSet::new();
         let subscribers: Vec<Subscriber<'_>> = self
             .entries
@@ -106,18 +120,11 @@ impl<S: Clone + PartialEq> Membership<S> {
                 target: &member.target,
             })
             .collect();
-        let changed: Vec<(String, BTreeSet<Partition>)> = subscribers
+        subscribers
             .iter()
             .zip(assignor(&subscribers))
             .filter(|(subscriber, target)| subscriber.target != target)
             .map(|(subscriber, target)| (subscriber.member_id.to_owned(), target))
-            .collect();
-        for (member_id, target) in changed {
-            self.record_write(&member_id);
-            if let Some(entry) = self.entries.get_mut(&member_id) {
-                entry.member.target = target;
-            }
-        }
-        self.epochs = Epochs { assignment: self.epochs.group, assigned_at: Some(now), ..self.epochs };
+            .collect()
     }
 }

@@ -21,7 +21,7 @@ use crate::{
         share_request::{Failure, PendingAcknowledgements},
     },
     config::ShareDeliveryConfig,
-    share_session::{Claim, POLL_INTERVAL, SharePartition, ShareSession},
+    share_session::{Claim, IdleRequest, POLL_INTERVAL, SharePartition, ShareSession},
 };
 
 pub(super) type Outcomes = BTreeMap<SharePartition, Result<Delivery, Failure>>;
@@ -34,6 +34,8 @@ pub(super) struct Acquirer<'a> {
     pub(super) reader: Reader<'a>,
     /// The lowest of the request's limit, the gateway's limit and the client's quota.
     pub(super) max_bytes: usize,
+    /// Set once the request has waited for records.
+    pub(super) idle: Option<IdleRequest>,
     acknowledgements: PendingAcknowledgements,
     outcomes: Outcomes,
     records: i64,
@@ -61,6 +63,7 @@ impl<'a> Acquirer<'a> {
             config,
             reader: Reader { isolation, role },
             max_bytes: request.max_bytes.min(ctx.fetch_max_bytes()).max(1) as usize,
+            idle: None,
             acknowledgements,
             outcomes: Outcomes::new(),
             records: 0,
@@ -137,10 +140,12 @@ impl<'a> Acquirer<'a> {
         shares: usize,
     ) {
         let (store, indexes) = (&self.ctx.shared.store, claim.partitions.iter().map(|key| key.partition_id));
+        let max_records = ((i64::from(self.request.max_records) - self.records) as usize).div_ceil(shares) as i32;
+        let fair_share = self.session.availability.fair_share(self.config.max_record_locks, self.idle.is_some());
         let request = AcquireRequest {
             topic_id: topic.id,
             partitions: &indexes.collect::<Vec<_>>(),
-            max_records: ((i64::from(self.request.max_records) - self.records) as usize).div_ceil(shares) as i32,
+            max_records: max_records.min(fair_share),
             max_bytes: (memory - self.bytes).div_ceil(shares),
             max_record_locks: self.config.max_record_locks,
             isolation: self.reader.isolation,

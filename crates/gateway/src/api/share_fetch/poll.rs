@@ -77,6 +77,7 @@ async fn try_poll(acquirer: &mut Acquirer<'_>, partitions: &[SharePartition]) ->
             break;
         }
         acquirer.apply_acknowledgements().await;
+        acquirer.idle.get_or_insert_with(|| session.availability.register_idle());
         tokio::select! {
             () = subscription.moved() => {}
             () = signaled => {}

@@ -7,7 +7,8 @@ use groups::{
 
 use super::server::{self, Server, Write};
 
-/// The group row and then the member rows of [`with_two_members`]. Never change the file.
+/// The group row and then the member rows of [`with_two_members`], from a release that gave each member one partition.
+/// Never change the file.
 const SHARE_V1: &str = include_str!("../../../testdata/stored/share_v1.jsonl");
 
 const CONFIG: ShareConfig = ShareConfig {
@@ -56,13 +57,13 @@ fn convert(server: &mut Server) -> Result<(), GroupError> {
     server.apply(outcome)
 }
 
-/// A group at epoch 3, in which `a` has partition 0 of `t` and `b` has partition 1.
+/// A group at epoch 3, in which `a` and `b` have both partitions of `t`.
 fn with_two_members() -> Server {
     let mut server = Server::new(2);
     convert(&mut server).unwrap();
     assert_eq!(send(&mut server, join("a")), (2, Some(vec![0, 1])));
-    assert_eq!(send(&mut server, join("b")), (3, Some(vec![1])), "no revocation comes first");
-    assert_eq!(send(&mut server, heartbeat("a", 2)), (3, Some(vec![0])));
+    assert_eq!(send(&mut server, join("b")), (3, Some(vec![0, 1])), "no revocation comes first");
+    assert_eq!(send(&mut server, heartbeat("a", 2)), (3, None));
     server
 }
 
@@ -71,7 +72,8 @@ fn version_1_is_read_and_written() {
     let mut server = with_two_members();
     let members = server.member_rows.values().map(|row| String::from_utf8(row.clone()).unwrap());
     let written = Vec::from_iter(server.row.clone().into_iter().chain(members));
-    assert_eq!(written.join("\n"), SHARE_V1.trim_end());
+    let expected = SHARE_V1.trim_end().replace("[0]", "[0,1]").replace("[1]", "[0,1]");
+    assert_eq!(written.join("\n"), expected.replacen("\"assigned_epoch\":3", "\"assigned_epoch\":2", 1));
     let as_older_gateway = StoredGroup::from_json(&written[0].replace("\"share\"", "\"unknown\"")).unwrap();
     assert!(as_older_gateway.group_type() == GroupType::Classic && as_older_gateway.has_members());
     let before = describe(&server);
@@ -80,9 +82,20 @@ fn version_1_is_read_and_written() {
 }
 
 #[test]
+fn a_group_that_an_earlier_release_stored_gets_all_partitions() {
+    let (mut server, mut rows) = (Server::new(2), SHARE_V1.lines());
+    server.row = rows.next().map(str::to_owned);
+    server.member_rows = ["a", "b"].into_iter().zip(rows).map(|(id, row)| (id.into(), row.into())).collect();
+    server.fail_over();
+    for member_id in ["a", "b"] {
+        assert_eq!(send(&mut server, heartbeat(member_id, 3)), (4, Some(vec![0, 1])));
+    }
+}
+
+#[test]
 fn shared_partitions_cause_no_rebalance_after_a_failover() {
     let mut server = with_two_members();
-    assert_eq!(send(&mut server, join("c")), (4, Some(vec![0])));
+    assert_eq!(send(&mut server, join("c")), (4, Some(vec![0, 1])));
     server.fail_over();
     let written = server.bytes_written;
     assert_eq!(send(&mut server, heartbeat("c", 4)), (4, None));
@@ -92,13 +105,16 @@ fn shared_partitions_cause_no_rebalance_after_a_failover() {
 #[test]
 fn a_lost_assignment_is_repeated_and_other_epochs_are_fenced() {
     let mut server = with_two_members();
-    assert_eq!(send(&mut server, heartbeat("a", 2)), (3, Some(vec![0])));
-    assert_eq!(send(&mut server, heartbeat("a", 3)), (3, None));
-    for epoch in [1, 4] {
+    server.set_topic("t", 3);
+    for _ in 0..2 {
+        assert_eq!(send(&mut server, heartbeat("a", 3)), (4, Some(vec![0, 1, 2])));
+    }
+    assert_eq!(send(&mut server, heartbeat("a", 4)), (4, None));
+    for epoch in [2, 5] {
         assert_eq!(try_send(&mut server, CONFIG, &heartbeat("a", epoch)), Err(GroupError::FencedMemberEpoch));
     }
-    assert_eq!(send(&mut server, join("a")), (3, Some(vec![0])));
-    for epoch in [3, -1] {
+    assert_eq!(send(&mut server, join("a")), (4, Some(vec![0, 1, 2])));
+    for epoch in [4, -1] {
         assert_eq!(try_send(&mut server, CONFIG, &heartbeat("c", epoch)), Err(GroupError::UnknownMemberId));
     }
 }
@@ -117,7 +133,7 @@ fn the_assignment_follows_members_and_topics() {
     server.pass(30_000);
     send(&mut server, heartbeat("a", 3));
     server.pass(15_000);
-    assert_eq!(send(&mut server, heartbeat("a", 3)), (4, Some(vec![0, 1])), "the session of b has expired");
+    assert_eq!(send(&mut server, heartbeat("a", 3)), (4, None), "the session of b has expired");
     server.set_topic("t", 3);
     assert_eq!(send(&mut server, heartbeat("a", 4)), (5, Some(vec![0, 1, 2])));
     server.set_topic("t", 0);
