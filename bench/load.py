@@ -139,8 +139,9 @@ class Sizes:
     queue_jvm_warm_up_records: int = 2_000_000
     queue_pings: int = 50
     queue_flow_per_s: int = 1_000
-    #: Replaces queue_round_records in job-features.
+    #: Replace queue_round_records and queue_round_calls in job-features.
     job_round_records: int = 16_000
+    job_round_calls: int = 1_000
     scheduled_jobs: int = 1_000_000
     job_paced_per_s: int = 200
     lookup_rounds: int = 30
@@ -190,7 +191,7 @@ QUICK = Sizes(
     partitions=(1, 100), groups=(1, 20), growth_records=50_000, growth_idle_seconds=5, startup_idle_seconds=3,
     rebalance_members=40, rebalance_records_per_s=100, rebalance_joins=2, rebalance_idle_seconds=5,
     queue_rounds=3, queue_round_records=16_000, queue_round_calls=800, queue_jvm_warm_up_records=50_000, queue_pings=20,
-    queue_flow_per_s=200, job_round_records=4_000, scheduled_jobs=20_000,
+    queue_flow_per_s=200, job_round_records=4_000, job_round_calls=100, scheduled_jobs=20_000,
     lookup_rounds=6, stored_schemas=(1_000, 10_000), registration_rounds=6,
     validation_rounds=12, validation_rows_records=8_000, validation_batches_records=20_000,
     network_operations=8, network_idle_seconds=2, history_records=20_000, append_rounds=2,

@@ -53,7 +53,7 @@ def job_features(run: Run, sizes: Sizes) -> list[str]:
     return [
         f"""{WORKERS} [SQL workers](#sql-workers) per topic work on backlogs in {PARTITIONS} partitions, which a Kafka producer has written.
         The topics take turns for {sizes.queue_rounds} rounds, after one round of warm-up. A round has {sizes.job_round_records:,} jobs at
-        {PER_CALL} per call and {sizes.queue_round_calls:,} at one per call.""",
+        {PER_CALL} per call and {sizes.job_round_calls:,} at one per call.""",
         database_age(run),
         """**Priorities.** Jobs of the three default bands alternate in the backlog. Their shares equal the bands' weights, so all bands
         have jobs in every round.""",
@@ -63,7 +63,7 @@ def job_features(run: Run, sizes: Sizes) -> list[str]:
         f"""**Order by key.** The jobs have {KEYS:,} keys. The run fails if a job is received before or together with its key's previous
         job. A worker sleeps for 10 ms after an empty call.""",
         f"""**Hot key.** One more key has 90% of the backlog. Its jobs run one at a time, so there are two measurements. At {PER_CALL} per
-        call, only the jobs of the other keys count. Those in the hot key's partition can finish later than the rest: from the warm-up until
+        call, only the jobs of the other keys count. Those in the hot key's partition can finish later than the rest: from round 1 until
         the last of them, the average was {number(run['extra']['other_keys_per_s'])} jobs per second. At one per call, all jobs count. The
         other keys finish in the first rounds, so the median is the rate of the hot key alone.""",
         table(["Queue", "Jobs per call", "Jobs/s", "Ratio to plain"], rows),

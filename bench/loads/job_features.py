@@ -27,8 +27,8 @@ JOBS_PER_TRANSACTION = 10_000
 
 
 def job_sizes(sizes: Sizes) -> Sizes:
-    """Shorter rounds, because the hot key's queue holds ten times the jobs that it counts."""
-    return dataclasses.replace(sizes, queue_round_records=sizes.job_round_records)
+    """Shorter rounds, because the hot key's jobs run serially, or add nine jobs to each one that counts."""
+    return dataclasses.replace(sizes, queue_round_records=sizes.job_round_records, queue_round_calls=sizes.job_round_calls)
 
 
 class JobLane(Lane):
@@ -64,8 +64,8 @@ class JobFeatures(AgedQueueLoad):
             queues = {name: stack.topic(gateway, config={"pgqueue.scheduling.headers": "true"} if name == "priorities" else None,
                                         mix=PLAIN if name == SCHEDULED else name) for name in (PLAIN, *FEATURES)}
             for name in ORDERED:
-                bench.postgres.sql(DATABASE, f"""INSERT INTO queue.metadata_queue_kafka_config
-                                                 VALUES ('group', 'sql-{queues[name].name}', '{{"pgqueue.order": "key"}}')""")
+                bench.postgres.sql(DATABASE, f"""
+                    SELECT queue.metadata_queue_configure_group('sql-{queues[name].name}', '{{"pgqueue.order": "key"}}')""")
             schedule_jobs(bench, queues[SCHEDULED].name)
             lanes: dict[str, Lane] = {}
             for lane in self.lanes(bench):
@@ -75,9 +75,10 @@ class JobFeatures(AgedQueueLoad):
             vacuum(bench, DATABASE)
             open_pools(lanes.values())
             self.warm_up(bench, lanes.values())
+            queues[OTHER_KEYS].call("average sql")
             yield lanes
-            bench.extra(self.name, "other_keys_per_s", queues[OTHER_KEYS].call("drain sql")["overall_per_s"])
             drain(lanes.values())
+            bench.extra(self.name, "other_keys_per_s", queues[OTHER_KEYS].call("average sql")["records_per_s"])
             delayed = bench.postgres.number(
                 DATABASE, f"SELECT delayed FROM queue.metadata_queue_queues WHERE topic = '{queues[SCHEDULED].name}'")
             if delayed != bench.sizes.scheduled_jobs:

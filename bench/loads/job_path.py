@@ -45,8 +45,9 @@ class JobPath(AgedQueueLoad):
             lanes: dict[str, Lane] = {f"{system}, {mode}": PathLane(queues[system], pool, per_call, mode == PACED)
                                       for mode, per_call in MODES.items() for system, pool in SYSTEMS.items()}
             open_pools(lanes.values())
-            self.warm_up(bench, lanes.values())
+            # VACUUM invalidates cached plans, so it precedes the warm-up.
             vacuum(bench, DATABASE)
+            self.warm_up(bench, lanes.values())
             yield lanes
             drain(lanes.values())
 

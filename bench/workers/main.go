@@ -11,6 +11,7 @@
 //	ready POOL               waits until the pool's group is stable
 //	take POOL COUNT PER_CALL receives and acknowledges at least COUNT records
 //	drain POOL               receives all remaining records
+//	average POOL             reports the rate of all takes and drains since the previous average
 //	ping POOL COUNT          produces single records to the waiting pool and measures their latency
 //	path POOL COUNT PER_CALL RATE
 //	                         enqueues jobs from SQL while the pool works; the only measurement for River
@@ -68,7 +69,9 @@ func main() {
 		case "take":
 			response = pools[words[1]].take(number(2), number(3))
 		case "drain":
-			response = pools[words[1]].drain(producer.count)
+			pools[words[1]].drain(producer.count)
+		case "average":
+			response = pools[words[1]].average()
 		case "ping":
 			response = ping(producer, pools[words[1]], number(2))
 		case "path":

@@ -18,8 +18,8 @@ type worker interface {
 type pool struct {
 	workers []worker
 	jobs    jobSystem
-	// The total duration of take.
-	seconds float64
+	// The totals of take since the last call of average.
+	taken, seconds float64
 
 	mutex    sync.Mutex
 	seen     []bool
@@ -105,7 +105,7 @@ func (pool *pool) take(count, perCall int) result {
 		}
 	})()
 	seconds, records := time.Since(start).Seconds(), pool.received-received
-	pool.seconds += seconds
+	pool.taken, pool.seconds = pool.taken+float64(records), pool.seconds+seconds
 	if records < count {
 		log.Fatalf("received only %d of %d records", records, count)
 	}
@@ -116,8 +116,7 @@ func (pool *pool) take(count, perCall int) result {
 	}
 }
 
-// drain returns the rate of all of the pool's takes together, if there were any.
-func (pool *pool) drain(produced int) result {
+func (pool *pool) drain(produced int) {
 	if remaining := produced/recordsPerCounted() - pool.received; remaining > 0 {
 		pool.take(remaining, batchRecords)
 	}
@@ -126,8 +125,10 @@ func (pool *pool) drain(produced int) result {
 			log.Fatalf("record %d was not received", id)
 		}
 	}
-	if pool.seconds == 0 {
-		return result{}
-	}
-	return result{"overall_per_s": float64(pool.received) / pool.seconds}
+}
+
+func (pool *pool) average() result {
+	rate := pool.taken / pool.seconds
+	pool.taken, pool.seconds = 0, 0
+	return result{"records_per_s": rate}
 }
