@@ -23,7 +23,9 @@ ALTER TABLE __SCHEMA__.__PREFIX___kafka_queue_waiting
     ADD COLUMN IF NOT EXISTS is_estimate  boolean NOT NULL DEFAULT false,
     -- The last delivery ended with an expired lock.
     ADD COLUMN IF NOT EXISTS is_timed_out boolean NOT NULL DEFAULT false,
-    ADD COLUMN IF NOT EXISTS last_error   text;
+    ADD COLUMN IF NOT EXISTS last_error   text,
+    -- The records came from the backlog to wait for their key, and no worker has received them.
+    ADD COLUMN IF NOT EXISTS is_untried   boolean NOT NULL DEFAULT false;
 
 CREATE INDEX IF NOT EXISTS __PREFIX___kafka_queue_waiting_key
     ON __SCHEMA__.__PREFIX___kafka_queue_waiting (key_hash, queue_id, due_at, first_seq) WHERE key_hash IS NOT NULL;
@@ -59,8 +61,10 @@ CREATE TABLE IF NOT EXISTS __SCHEMA__.__PREFIX___kafka_queue_layout (
     recent_from   timestamptz   NOT NULL,
     created_at    timestamptz   NOT NULL,
     -- Ascending. A row whose enqueue_seq is at least end_seqs[i] has an enqueued_at of at least times[i + 1].
+    -- The row before end_seqs[i] was found in a time partition that ends at upper_times[i].
     end_seqs      bigint[]      NOT NULL,
     times         timestamptz[] NOT NULL,
+    upper_times   timestamptz[] NOT NULL,
     -- last_seqs[p + 1] is the last enqueue_seq of priority p, or 0. NULL if all records have priority 5.
     last_seqs     bigint[],
     -- The value of kafka_backdate_seq that is part of token.

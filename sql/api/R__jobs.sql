@@ -156,7 +156,7 @@ BEGIN
             CONTINUE WHEN greatest(reader.cursors[stored.priority + 1], reader.committed) < stored.seq;
             -- Behind the cursor, only a job that waits for its key has not been received.
             IF NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w
-                            WHERE w.key_hash = __SCHEMA__.__PREFIX___kafka_queue_key_hash(stored.key) AND w.queue_id = reader.queue_id AND w.seqs @> stored.seq AND w.delivery_count = 0) THEN
+                            WHERE w.key_hash = __SCHEMA__.__PREFIX___kafka_queue_key_hash(stored.key) AND w.queue_id = reader.queue_id AND w.seqs @> stored.seq AND w.is_untried) THEN
                 RAISE no_data_found;
             END IF;
             queues := queues || ROW(reader.queue_id, reader.consumer_group, stored.topic_id, stored.partition_id)::__SCHEMA__.__PREFIX___kafka_queue;
@@ -186,7 +186,7 @@ END
 $$;
 
 -- step: removing a job from wherever it is
--- A gateway only moves it on in the order of the search, so the search cannot miss it.
+-- A gateway only moves it on in the order of the search, so one pass misses it only if it has waited for a reschedule.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_withdraw_job(job_id bigint)
 RETURNS __SCHEMA__.__PREFIX___kafka_job
 LANGUAGE plpgsql VOLATILE AS $$
@@ -197,15 +197,14 @@ BEGIN
     IF job_id IS NULL THEN
         RAISE EXCEPTION 'id must not be NULL' USING ERRCODE = 'null_value_not_allowed';
     END IF;
-    -- Another call may be moving the job back. Few distinct locks, so that one transaction can cancel any number of jobs.
-    PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key('', 0, (job_id & 1023)::int));
-    DELETE FROM __SCHEMA__.__PREFIX___kafka_job j WHERE j.id = job_id RETURNING * INTO job;
-    IF NOT FOUND THEN
+    FOR pass IN 1 .. 2 LOOP
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_job j WHERE j.id = job_id RETURNING * INTO job;
+        EXIT WHEN FOUND;
         DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox o WHERE o.job_id = $1 RETURNING o.job_id, o.topic_id, NULL::timestamptz, o.priority, o.key, o.value INTO job;
-    END IF;
-    IF NOT FOUND THEN
-        RETURN __SCHEMA__.__PREFIX___kafka_withdraw_record(job_id);
-    END IF;
+        EXIT WHEN FOUND;
+        job := __SCHEMA__.__PREFIX___kafka_withdraw_record(job_id);
+        EXIT WHEN job.id IS NOT NULL;
+    END LOOP;
     SELECT t.topic_name INTO name FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = job.topic_id AND t.kafka_deleted_at IS NULL;
     PERFORM __SCHEMA__.__PREFIX___kafka_authorize(NULL, name);
     RETURN CASE WHEN name IS NOT NULL THEN job END;

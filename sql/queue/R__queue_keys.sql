@@ -122,7 +122,7 @@ BEGIN
     is_overdue := false;
     WHILE last_seq + 1 < before_seq AND records < max_records AND NOT is_overdue LOOP
         lower_at := __SCHEMA__.__PREFIX___kafka_queue_since(layout, last_seq + 1, 5);
-        upper_at := __SCHEMA__.__PREFIX___kafka_queue_until(layout, last_seq + max_rows);
+        upper_at := __SCHEMA__.__PREFIX___kafka_queue_until(layout, least(last_seq + max_rows, before_seq - 1));
         IF lane <> 5 THEN
             EXIT WHEN NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_next_of_priority(layout.topic_id, layout.partition_id, lane, last_seq, lower_at));
         END IF;
@@ -154,9 +154,9 @@ BEGIN
                           FROM ranked r WHERE r.is_ready WINDOW earlier AS (ORDER BY r.seq ROWS UNBOUNDED PRECEDING) OFFSET 0) r
             ), inserted AS (
                 -- A row is rewritten for each record that is taken from it, so it holds at most 64 of a key.
-                INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_waiting (queue_id, first_seq, due_at, delivery_count, priority, seqs, key_hash, is_estimate)
+                INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_waiting (queue_id, first_seq, due_at, delivery_count, priority, seqs, key_hash, is_estimate, is_untried)
                 SELECT queue, min(r.seq), CASE WHEN r.is_free THEN coalesce(min(r.due_at), at) ELSE 'infinity' END, 0, r.priority,
-                       range_agg(int8range(r.seq, r.seq + 1)), r.hash, min(r.due_at) IS NOT NULL AND (r.hash IS NULL OR NOT r.is_free)
+                       range_agg(int8range(r.seq, r.seq + 1)), r.hash, min(r.due_at) IS NOT NULL AND (r.hash IS NULL OR NOT r.is_free), true
                   FROM ranked r WHERE NOT r.is_ready AND r.seq >= (SELECT y.end_seq FROM ready y) IS NOT TRUE
                  GROUP BY r.hash, r.priority, r.is_free, CASE WHEN r.hash IS NULL THEN (r.due_at IS NULL)::int WHEN r.due_at IS NULL THEN r.number / 64 ELSE -r.seq END
             )

@@ -24,7 +24,7 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_until(layout __SCHEMA__.__PREFIX___kafka_queue_layout, seq bigint)
 RETURNS timestamptz
 LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
-    SELECT coalesce(($1).times[width_bucket($2, ($1).end_seqs) + 2], 'infinity')
+    SELECT coalesce(($1).upper_times[width_bucket($2, ($1).end_seqs) + 1], 'infinity')
 $$;
 
 -- step: the start of the time partition that received rows an hour ago
@@ -179,7 +179,7 @@ BEGIN
     DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_layout l WHERE l.topic_id = topic;
     WITH ranges AS MATERIALIZED (SELECT * FROM __SCHEMA__.__PREFIX___kafka_time_ranges() r WHERE r.upper_at <= recent)
     INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_layout
-    SELECT topic, p.id, new_token, recent, now(), coalesce(old.end_seqs, '{}'), old.times || recent,
+    SELECT topic, p.id, new_token, recent, now(), coalesce(old.end_seqs, '{}'), old.times || recent, coalesce(old.upper_times, '{}'),
            (SELECT ARRAY(SELECT coalesce(f.last_seqs[array_position(f.priorities, n)], 0) FROM generate_series(0, 9) n)
               FROM (SELECT array_agg(f.priority) AS priorities, array_agg(f.last_seq) AS last_seqs
                       FROM __SCHEMA__.__PREFIX___kafka_queue_find_priorities(topic, p.id, p.id, '-infinity', recent) f HAVING count(*) > 0) f),
@@ -191,8 +191,9 @@ BEGIN
            coalesce((SELECT k.log_start_seq FROM __SCHEMA__.__PREFIX___kafka_partition k WHERE k.topic_id = topic AND k.partition_id = p.id), 1),
            (SELECT min(r.seq) FROM __SCHEMA__.__PREFIX___kafka_queue_retained r WHERE r.topic_id = topic AND r.partition_id = p.id)) AS seq OFFSET 0) first
      CROSS JOIN LATERAL (
-           SELECT array_agg(e.end_seq ORDER BY e.end_seq) AS end_seqs, array_agg(e.since ORDER BY e.end_seq) AS times
-             FROM (SELECT last.end_seq, min(r.lower_at) OVER (ORDER BY last.end_seq DESC) AS since
+           SELECT array_agg(e.end_seq ORDER BY e.end_seq) AS end_seqs, array_agg(e.since ORDER BY e.end_seq) AS times,
+                  array_agg(e.upper_at ORDER BY e.end_seq) AS upper_times
+             FROM (SELECT last.end_seq, r.upper_at, min(r.lower_at) OVER (ORDER BY last.end_seq DESC) AS since
                      FROM ranges r CROSS JOIN LATERAL (
                           SELECT m.enqueue_seq + 1 AS end_seq FROM __SCHEMA__.__PREFIX___message m
                            WHERE m.topic_id = topic AND m.partition_id = p.id AND m.enqueue_seq >= first.seq

@@ -88,6 +88,14 @@ EXCEPTION WHEN lock_not_available THEN
 END
 $$;
 
+-- step: the cursors after a reset to an offset
+-- A reset to the log start also returns the delayed records that retention has kept below it.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_cursors_at(topic bigint, partition int, start_offset bigint)
+RETURNS bigint[]
+LANGUAGE sql STABLE AS $$
+    SELECT array_fill(CASE WHEN $3 < (SELECT p.log_start_seq FROM __SCHEMA__.__PREFIX___kafka_partition p WHERE p.topic_id = $1 AND p.partition_id = $2) THEN 0 ELSE $3 END, ARRAY[10])
+$$;
+
 -- step: whether a partition may get another queue
 -- False while a transaction cancels one of its jobs, because that transaction cannot lock a queue that does not exist yet.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_may_create(topic bigint, partition int)
@@ -130,7 +138,7 @@ BEGIN
         IF committed < state.published_seq THEN
             PERFORM __SCHEMA__.__PREFIX___kafka_queue_clear(queue.id);
         END IF;
-        state.cursors := array_fill(committed, ARRAY[10]);
+        state.cursors := __SCHEMA__.__PREFIX___kafka_queue_cursors_at(topic, partition, committed);
         IF state.is_handed_over THEN
             state.cursors := __SCHEMA__.__PREFIX___kafka_queue_import_leases(queue, committed);
             IF current_setting('transaction_isolation') <> 'read committed' THEN
@@ -227,9 +235,6 @@ AS $$
 DECLARE
     queue CONSTANT bigint := __SCHEMA__.__PREFIX___kafka_queue_new_id();
     seq   CONSTANT bigint := greatest(start_offset, 0);
-    -- A reset to the log start also returns the delayed records that retention has kept below it.
-    after CONSTANT bigint := CASE WHEN seq < (SELECT p.log_start_seq FROM __SCHEMA__.__PREFIX___kafka_partition p WHERE p.topic_id = topic AND p.partition_id = partition)
-                                  THEN 0 ELSE seq END;
     old   bigint;
 BEGIN
     PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, partition));
@@ -244,7 +249,7 @@ BEGIN
     UPDATE __SCHEMA__.__PREFIX___kafka_queue_dead d SET queue_id = queue WHERE d.queue_id = old;
     DELETE FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = old;
     INSERT INTO __SCHEMA__.__PREFIX___kafka_queue VALUES (queue, grp, topic, partition);
-    INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_state (queue_id, published_seq, cursors) VALUES (queue, seq, array_fill(after, ARRAY[10]));
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_state (queue_id, published_seq, cursors) VALUES (queue, seq, __SCHEMA__.__PREFIX___kafka_queue_cursors_at(topic, partition, seq));
     INSERT INTO __SCHEMA__.__PREFIX___consumer_offset (consumer_group, topic_id, partition_id, offset_value) VALUES (grp, topic, partition, seq)
     ON CONFLICT (consumer_group, topic_id, partition_id) DO UPDATE SET offset_value = seq, kafka_offset = NULL;
     UPDATE __SCHEMA__.__PREFIX___consumer_offset o SET offset_value = seq

@@ -93,7 +93,7 @@ BEGIN
     last_seq := after_seq;
     WHILE last_seq + 1 < before_seq AND records < max_records AND NOT is_overdue LOOP
         lower_at := __SCHEMA__.__PREFIX___kafka_queue_since(layout, last_seq + 1, lane);
-        upper_at := CASE WHEN lane <> 5 THEN 'infinity' ELSE __SCHEMA__.__PREFIX___kafka_queue_until(layout, last_seq + max_rows) END;
+        upper_at := CASE WHEN lane <> 5 THEN 'infinity' ELSE __SCHEMA__.__PREFIX___kafka_queue_until(layout, least(last_seq + max_rows, before_seq - 1)) END;
         -- A long run of delayed records needs no running totals.
         IF is_in_run AND last_seq + max_rows < before_seq THEN
             INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_waiting (queue_id, first_seq, due_at, delivery_count, priority, seqs, is_estimate)

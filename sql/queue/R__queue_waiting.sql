@@ -20,7 +20,7 @@ BEGIN
     SELECT coalesce(sum(__SCHEMA__.__PREFIX___kafka_queue_size((d.old).seqs - d.seqs)), 0), array_agg((d.old).key_hash) FILTER (WHERE (d.old).key_hash IS NOT NULL),
            array_agg(ROW(queue.id, lower(d.seqs), CASE WHEN (d.old).key_hash IS NULL THEN (d.old).due_at ELSE 'infinity' END, (d.old).delivery_count,
                          (d.old).priority, (d.old).is_imported, d.seqs, (d.old).key_hash, (d.old).is_estimate, (d.old).is_timed_out,
-                         (d.old).last_error)::__SCHEMA__.__PREFIX___kafka_queue_waiting) FILTER (WHERE NOT isempty(d.seqs))
+                         (d.old).last_error, (d.old).is_untried)::__SCHEMA__.__PREFIX___kafka_queue_waiting) FILTER (WHERE NOT isempty(d.seqs))
       INTO records, key_hashes, remaining
       FROM (SELECT d.old, (d.old).seqs - removed + CASE WHEN NOT spares_retained THEN '{}' ELSE (
                    SELECT k.seqs FROM __SCHEMA__.__PREFIX___kafka_queue_retained_seqs(queue.topic_id, queue.partition_id, (d.old).seqs * removed) k) END AS seqs

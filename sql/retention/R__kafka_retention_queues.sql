@@ -11,17 +11,21 @@ LANGUAGE sql STABLE AS $$
 $$;
 
 -- step: locking the queues that have unfinished records before an offset
--- Returns their groups, or NULL if a worker's transaction holds one of the locks for too long.
+-- Returns their groups, or NULL if a worker's transaction holds one of the locks for too long. A transaction that has asked for more than
+-- 500 locks skips partitions at random, so that it does not fill the lock table and each of them still gets its turn.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_lock_unfinished(topic bigint, partition int, before_seq bigint)
 RETURNS text[]
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
-    reader record;
-    locked text[] := '{}';
+    reader    record;
+    locked    text[] := '{}';
+    requested int := coalesce(nullif(current_setting('pgqueue.retention_locks', true), ''), '0');
+    is_skipped CONSTANT boolean := random() * requested > 500;
 BEGIN
     FOR reader IN SELECT r.consumer_group, r.queue_id, r.is_current FROM __SCHEMA__.__PREFIX___kafka_queue_readers(topic, partition) r
                    WHERE before_seq IS NULL OR r.committed < before_seq - 1 LOOP
-        IF NOT __SCHEMA__.__PREFIX___kafka_wait_for_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(reader.consumer_group, topic, partition)) THEN
+        requested := set_config('pgqueue.retention_locks', (requested + 1)::text, true);
+        IF is_skipped OR NOT __SCHEMA__.__PREFIX___kafka_wait_for_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(reader.consumer_group, topic, partition)) THEN
             RETURN NULL;
         ELSIF reader.is_current THEN
             PERFORM __SCHEMA__.__PREFIX___kafka_queue_touch(reader.queue_id);

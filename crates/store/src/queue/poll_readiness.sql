@@ -26,6 +26,6 @@ SELECT r.id, r.topic_id, r.is_ready, r.is_restricted,
              FROM {kafka_queue} q
             WHERE q.consumer_group = r.consumer_group AND q.topic_id = r.topic_id AND q.partition_id >= 0) END AS versions,
        CASE WHEN r.is_ready AND $2 THEN (
-           SELECT sum(e.next_seq)::bigint
-             FROM generate_series(0, r.partition_count - 1) p(id), {kafka_log_end}(r.topic_id, p.id) e) END AS ends
+           SELECT sum(e.end_seq)::bigint
+             FROM generate_series(0, r.partition_count - 1) p(id), {kafka_queue_log}(r.topic_id, p.id, false) e) END AS ends
   FROM readiness r

@@ -130,6 +130,35 @@ async fn a_cancellation_and_an_acquisition_exclude_each_other_at_every_isolation
 }
 
 #[tokio::test]
+async fn a_cancellation_finds_a_job_that_a_concurrent_reschedule_has_moved() {
+    let database = TestDatabase::new().await;
+    let (mut worker, mut other) = (Session::with_backlog(&database, 1, 0).await, Session::new(&database).await);
+    for arguments in ["'1'".to_owned(), format!("'1', {LATER}")] {
+        let id = enqueue(&mut worker, &arguments).await;
+        worker.drain_outbox().await;
+        worker.run(&format!("BEGIN; SELECT q_reschedule({id}, now() + '1 day')")).await;
+        let commit = async {
+            wait_for_lock_waiters(&mut database.connection().await, 1).await;
+            worker.run("COMMIT").await;
+        };
+        let cancel = format!("SELECT q_cancel({id})");
+        assert_eq!(tokio::join!(other.text(&cancel), commit).0, "t", "{arguments}");
+    }
+}
+
+#[tokio::test]
+async fn a_snoozed_job_has_been_received() {
+    let database = TestDatabase::new().await;
+    let mut worker = Session::with_backlog(&database, 1, 0).await;
+    worker.configure(r#"{"pgqueue.order": "key"}"#).await;
+    let id = enqueue(&mut worker, "'1', 'k'").await;
+    worker.drain_outbox().await;
+    let jobs = worker.receive(1).await;
+    assert_eq!(worker.settle("snooze($1, '1 hour')", &jobs).await, Ok(1));
+    assert_eq!(worker.text(&format!("SELECT q_cancel({id})")).await, "f");
+}
+
+#[tokio::test]
 async fn a_record_that_is_not_a_job_cannot_be_canceled() {
     let database = TestDatabase::new().await;
     let mut worker = Session::with_backlog(&database, 1, 1).await;
