@@ -181,6 +181,7 @@ CREATE TABLE queue.metadata_queue_kafka_job (
     priority smallint NOT NULL,
     key text,
     value bytea NOT NULL,
+    headers jsonb,
     PRIMARY KEY (id)
 ) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
 CREATE INDEX metadata_queue_kafka_job_due ON queue.metadata_queue_kafka_job (topic_id, priority, run_at, id);
@@ -443,6 +444,22 @@ CREATE TABLE queue.metadata_queue_kafka_saved_ends (
     end_offsets jsonb NOT NULL,
     PRIMARY KEY (id)
 );
+
+CREATE TABLE queue.metadata_queue_kafka_schedule (
+    name text NOT NULL,
+    cron text NOT NULL,
+    time_zone text NOT NULL,
+    topic text NOT NULL,
+    key text,
+    value jsonb NOT NULL,
+    priority integer NOT NULL,
+    due_at timestamptz NOT NULL,
+    is_tick boolean NOT NULL,
+    last_run_at timestamptz,
+    last_error text,
+    PRIMARY KEY (name)
+) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
+CREATE INDEX metadata_queue_kafka_schedule_due ON queue.metadata_queue_kafka_schedule (due_at);
 
 CREATE TABLE queue.metadata_queue_kafka_schema (
     context text COLLATE "C" NOT NULL,

@@ -33,7 +33,7 @@ BEGIN
     chosen := __SCHEMA__.__PREFIX___kafka_job_partition(job.id, job.key, partitioner, partition_count);
     INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id, priority) VALUES (this, job.topic_id, chosen, job.priority) ON CONFLICT DO NOTHING;
     INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox (transaction_id, topic_id, partition_id, key, value, headers, priority, job_id)
-    VALUES (this, job.topic_id, chosen, job.key, job.value, __SCHEMA__.__PREFIX___kafka_job_headers(job.id), job.priority, job.id);
+    VALUES (this, job.topic_id, chosen, job.key, job.value, __SCHEMA__.__PREFIX___kafka_job_headers(job.id) || coalesce(job.headers, '[]'), job.priority, job.id);
 END
 $$;
 
@@ -109,7 +109,7 @@ BEGIN
             RETURN holder;
         END IF;
     END IF;
-    PERFORM __SCHEMA__.__PREFIX___kafka_place_job(ROW(id, target.topic_id, run_at, coalesce(priority, {DEFAULT_PRIORITY})::smallint, key, payload),
+    PERFORM __SCHEMA__.__PREFIX___kafka_place_job(ROW(id, target.topic_id, run_at, coalesce(priority, {DEFAULT_PRIORITY})::smallint, key, payload, NULL::jsonb),
         target.partitioner, target.partition_count);
     RETURN id;
 END
@@ -130,10 +130,10 @@ DECLARE
     queue   __SCHEMA__.__PREFIX___kafka_queue;
     removed record;
 BEGIN
-    SELECT m.topic_id, m.partition_id, m.enqueue_seq AS seq, m.enqueued_at, m.priority, m.payload, t.topic_name,
+    SELECT m.topic_id, m.partition_id, m.enqueue_seq AS seq, m.enqueued_at, m.priority, m.payload, m.headers, t.topic_name,
            CASE WHEN coalesce(m.kafka_flags & {FLAG_NULL_KEY}, 0) = 0 THEN m.routing_key END AS key
       INTO stored
-      FROM (SELECT * FROM __SCHEMA__.__PREFIX___message m WHERE m.id = job_id AND m.priority + 0 >= 0 AND m.headers = __SCHEMA__.__PREFIX___kafka_job_headers(job_id) LIMIT 1) m
+      FROM (SELECT * FROM __SCHEMA__.__PREFIX___message m WHERE m.id = job_id AND m.priority + 0 >= 0 AND m.headers->0 = __SCHEMA__.__PREFIX___kafka_job_headers(job_id)->0 LIMIT 1) m
       JOIN __SCHEMA__.__PREFIX___topic t ON t.id = m.topic_id AND t.kafka_deleted_at IS NULL;
     IF NOT FOUND THEN
         RETURN NULL;
@@ -181,7 +181,7 @@ BEGIN
             SELECT w.ctid FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.key_hash = __SCHEMA__.__PREFIX___kafka_queue_key_hash(stored.key) AND w.queue_id = queue.id AND w.seqs @> stored.seq), seqs, false);
         PERFORM __SCHEMA__.__PREFIX___kafka_queue_unblock(queue.id, removed.key_hashes);
     END LOOP;
-    RETURN ROW(job_id, stored.topic_id, NULL::timestamptz, stored.priority, stored.key, stored.payload);
+    RETURN ROW(job_id, stored.topic_id, NULL::timestamptz, stored.priority, stored.key, stored.payload, nullif(stored.headers - 0, '[]'));
 END
 $$;
 
@@ -200,7 +200,7 @@ BEGIN
     FOR pass IN 1 .. 2 LOOP
         DELETE FROM __SCHEMA__.__PREFIX___kafka_job j WHERE j.id = job_id RETURNING * INTO job;
         EXIT WHEN FOUND;
-        DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox o WHERE o.job_id = $1 RETURNING o.job_id, o.topic_id, NULL::timestamptz, o.priority, o.key, o.value INTO job;
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox o WHERE o.job_id = $1 RETURNING o.job_id, o.topic_id, NULL::timestamptz, o.priority, o.key, o.value, nullif(o.headers - 0, '[]') INTO job;
         EXIT WHEN FOUND;
         job := __SCHEMA__.__PREFIX___kafka_withdraw_record(job_id);
         EXIT WHEN job.id IS NOT NULL;
@@ -312,7 +312,7 @@ BEGIN
             INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox AS o (transaction_id, topic_id, partition_id, key, value, headers, priority, job_id)
             SELECT this, j.topic_id,
                    __SCHEMA__.__PREFIX___kafka_job_partition(j.id, j.key, (SELECT (__SCHEMA__.__PREFIX___kafka_topic_defaults() || target.kafka_config)->>'pgqueue.partitioner'), target.partition_count),
-                   j.key, j.value, __SCHEMA__.__PREFIX___kafka_job_headers(j.id), j.priority, j.id
+                   j.key, j.value, __SCHEMA__.__PREFIX___kafka_job_headers(j.id) || coalesce(j.headers, '[]'), j.priority, j.id
               FROM deleted j WHERE target.partition_count IS NOT NULL ORDER BY j.run_at, j.id
             RETURNING o.partition_id
         ), registered AS (

@@ -82,7 +82,7 @@ BEGIN
                  WHERE o.transaction_id = c.transaction_id AND o.topic_id = c.topic_id AND o.partition_id = c.partition_id OFFSET 0) o
           WHERE wanted = 'outbox' AND c.topic_id = topic LIMIT max_records)
         UNION ALL
-        (SELECT j.id, wanted, NULL, NULL, convert_to(j.key, 'UTF8'), j.value, __SCHEMA__.__PREFIX___kafka_job_headers(j.id), lane, 0, j.run_at, NULL, NULL
+        (SELECT j.id, wanted, NULL, NULL, convert_to(j.key, 'UTF8'), j.value, __SCHEMA__.__PREFIX___kafka_job_headers(j.id) || coalesce(j.headers, '[]'), lane, 0, j.run_at, NULL, NULL
            FROM generate_series(0, 9) lane, LATERAL (
                 SELECT * FROM __SCHEMA__.__PREFIX___kafka_job j
                  WHERE j.topic_id = topic AND j.priority = lane::smallint AND j.run_at > CASE wanted WHEN 'delayed' THEN at ELSE '-infinity' END
@@ -94,7 +94,7 @@ BEGIN
                          WITH ORDINALITY l(seq, priority, attempts, run_at, locked_until, last_error, is_blocked, since, number)
                    WHERE t.id = topic AND wanted <> 'outbox'
                    ORDER BY l.locked_until, CASE wanted WHEN 'delayed' THEN l.run_at END, l.is_blocked, l.priority, l.number, p LIMIT max_records LOOP
-        SELECT m.deliver_at, m.enqueued_at, CASE WHEN m.headers = __SCHEMA__.__PREFIX___kafka_job_headers(m.id) THEN m.id END AS id,
+        SELECT m.deliver_at, m.enqueued_at, CASE WHEN m.headers->0 = __SCHEMA__.__PREFIX___kafka_job_headers(m.id)->0 THEN m.id END AS id,
                CASE WHEN m.flags & {FLAG_BATCH} <> 0 THEN get_byte(substr(m.payload, 23, 1), 0) & 7 = 0 ELSE true END AS is_readable
           INTO stored FROM __SCHEMA__.__PREFIX___kafka_queue_rows_between(topic, listed.partition_id, int8range(listed.seq, listed.seq + 1), listed.since, 'infinity') m;
         CONTINUE WHEN NOT FOUND;

@@ -124,7 +124,7 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 16] = [
         name: "publish the scheduled jobs that are due",
         period: |shared| Duration::from_millis(if shared.store.wake_ups.may_have_queues() { 250 } else { 2_000 }),
         turn: slot_is_owned,
-        wake: never,
+        wake: |shared| Box::pin(shared.store.queue_upkeep.schedule_is_due()),
         run: |shared| Box::pin(async move { shared.store.queue_upkeep.send_due_jobs().await.map(|()| Next::InTime) }),
     },
     Periodic {

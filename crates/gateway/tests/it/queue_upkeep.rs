@@ -85,6 +85,16 @@ async fn a_waiting_worker_is_woken_by_every_kind_of_writer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_ticks_of_a_schedule_wake_a_worker_with_maintenance_off() {
+    let gateway = TestGateway::start_with(|config| config.server.maintenance.maintenance = Switch::Off).await;
+    let mut worker = Worker::start(&gateway).await;
+    worker.run("SELECT queue.metadata_queue_schedule('tick', '* * * * * *', 'jobs', '{}')").await;
+    for _ in 0..3 {
+        assert_eq!(worker.wait_and_ack().await, 1);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_gateway_announces_its_appends_without_the_poll() {
     let gateway = TestGateway::start().await;
     let second = Second::start(&gateway, any_port(), |_| {}).await;

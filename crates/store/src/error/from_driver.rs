@@ -8,6 +8,11 @@ pub(crate) fn is_query_canceled(error: &sqlx::Error) -> bool {
     error.as_database_error().and_then(|error| error.code()).is_some_and(|code| code == "57014")
 }
 
+/// Whether PostgreSQL rejected the value of a setting or an argument.
+pub(crate) fn is_invalid_parameter(error: &sqlx::Error) -> bool {
+    error.as_database_error().and_then(|error| error.code()).is_some_and(|code| code == "22023")
+}
+
 /// Whether a query of system functions failed because one is revoked, missing or disabled on a managed service.
 pub(crate) fn is_unsupported_call(error: &sqlx::Error) -> bool {
     let code = error.as_database_error().and_then(|error| error.code());

@@ -7,6 +7,6 @@ mod sqlstate;
 mod store_error;
 
 pub use backoff::Backoff;
-pub(crate) use from_driver::{from_acquisition, is_query_canceled, is_unsupported_call};
+pub(crate) use from_driver::{from_acquisition, is_invalid_parameter, is_query_canceled, is_unsupported_call};
 pub(crate) use sqlstate::POOLER_LOSES_STATEMENTS;
 pub use store_error::StoreError;

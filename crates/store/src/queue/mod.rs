@@ -1,5 +1,6 @@
 //! The delivery state of share groups and SQL workers (docs/design/queues.md). Only SQL functions change it.
 
+mod cron;
 mod dead_letters;
 mod dead_records;
 mod depths;
@@ -7,6 +8,7 @@ mod handle;
 mod offsets;
 mod readiness;
 mod redrive;
+mod schedules;
 mod share;
 mod sweep;
 mod upkeep;

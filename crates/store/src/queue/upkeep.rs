@@ -1,9 +1,16 @@
 //! Periodic work on scheduled jobs, counts and cached layouts (queues.md sections 7, 8 and 10).
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::HashMap,
+    future::pending,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
 
 use sqlx::Row;
+use tokio::time::sleep;
 
+use super::schedules::{ScheduleStatements, advance_schedules};
 use crate::{
     database::{Database, original, statements},
     error::StoreError,
@@ -13,12 +20,15 @@ use crate::{
 
 /// Jobs or unique keys per statement. The outbox appends as many records at a time.
 const BATCH: i32 = 5_000;
+/// The pause before a due schedule that another transaction has locked is tried again.
+const LOCKED_SCHEDULE_PAUSE: Duration = Duration::from_millis(250);
 
 statements! {
     struct UpkeepStatements;
 
-    /// ($1 jobs per topic) → jobs: how many were moved.
-    send_due_jobs: "SELECT {kafka_send_due_jobs}($1) AS jobs";
+    /// ($1 jobs per topic) → jobs: how many were moved; schedule_seconds: the time until a schedule is due, or NULL.
+    send_due_jobs: "SELECT {kafka_send_due_jobs}($1) AS jobs, \
+        date_part('epoch', (SELECT min(due_at) FROM {kafka_schedule})) - date_part('epoch', clock_timestamp()) AS schedule_seconds";
 
     /// ($1 unique keys) → has_more.
     compact: "WITH deleted AS (DELETE FROM {kafka_unique_key} u WHERE u.ctid = ANY (ARRAY( \
@@ -44,14 +54,24 @@ pub struct QueueUpkeep {
     log: Log,
     locator: Locator,
     statements: Arc<UpkeepStatements>,
+    schedule_statements: Arc<ScheduleStatements>,
+    /// From the end of the last [`Self::send_due_jobs`] until a schedule is due.
+    schedule_pause: Arc<Mutex<Option<Duration>>>,
 }
 
 impl QueueUpkeep {
     pub(crate) fn new(db: Database, log: Log, locator: Locator) -> Self {
-        Self { statements: Arc::new(UpkeepStatements::new(db.tables())), db, log, locator }
+        Self {
+            statements: Arc::new(UpkeepStatements::new(db.tables())),
+            schedule_statements: Arc::new(ScheduleStatements::new(db.tables())),
+            schedule_pause: Arc::default(),
+            db,
+            log,
+            locator,
+        }
     }
 
-    /// Appends the scheduled jobs that are due to their topics.
+    /// Appends the scheduled jobs and the ticks of schedules that are due to their topics.
     ///
     /// # Errors
     /// If a statement fails. Jobs that were already moved to the outbox are appended from there.
@@ -59,7 +79,12 @@ impl QueueUpkeep {
         loop {
             let statement = self.statements.send_due_jobs().bind(BATCH);
             let row = statement.fetch_one(&mut *self.db.acquire_for_coordination().await?).await?;
-            if row.try_get::<i64, _>("jobs")? == 0 {
+            let seconds: Option<f64> = row.try_get("schedule_seconds")?;
+            let is_due = seconds.is_some_and(|seconds| seconds <= 0.0);
+            let advanced = if is_due { advance_schedules(&self.db, &self.schedule_statements).await? } else { 0 };
+            if row.try_get::<i64, _>("jobs")? == 0 && advanced == 0 {
+                let pause = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
+                *self.schedule_pause() = if is_due { Some(LOCKED_SCHEDULE_PAUSE) } else { pause };
                 return Ok(());
             }
             match self.log.append_sent().await {
@@ -69,6 +94,19 @@ impl QueueUpkeep {
                 Err(error) => return Err(error),
             }
         }
+    }
+
+    /// Resolves when a schedule is due. Await it after [`Self::send_due_jobs`]; it never resolves if that call failed.
+    pub async fn schedule_is_due(&self) {
+        let pause = self.schedule_pause().take();
+        match pause {
+            Some(pause) => sleep(pause).await,
+            None => pending().await,
+        }
+    }
+
+    fn schedule_pause(&self) -> MutexGuard<'_, Option<Duration>> {
+        self.schedule_pause.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Merges the rows of the record counts and deletes expired unique keys.

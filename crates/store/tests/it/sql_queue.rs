@@ -18,6 +18,8 @@ mod offset_changes;
 mod priorities;
 mod privileges;
 mod retention;
+mod schedule_times;
+mod schedules;
 mod settings;
 mod settle;
 mod steering;

@@ -103,7 +103,8 @@ async fn a_role_needs_only_select_on_a_view() {
         "BEGIN; CREATE ROLE {role}; GRANT USAGE ON SCHEMA queue TO {role};
          REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA queue FROM PUBLIC"
     );
-    for view in ["topics", "lag", "queues", "dead_records"] {
+    queue.run("SELECT queue.metadata_queue_schedule('s', '@daily', 'jobs', '1')").await;
+    for view in ["topics", "lag", "queues", "dead_records", "schedules"] {
         queue
             .run(&format!("{setup}; GRANT SELECT ON queue.metadata_queue_{view} TO {role}; SET LOCAL ROLE {role}"))
             .await;

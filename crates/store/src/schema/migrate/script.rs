@@ -59,7 +59,7 @@ static PGQUEUE_DATAHUB: Script = script!("V001__pgqueue.datahub.sql");
 pub(super) static FIRST: [&Script; 2] = [&PGQUEUE_LEAN, &PGQUEUE_DATAHUB];
 
 /// Applied once each, in this order, after the pgQueue tables are there.
-pub(super) static VERSIONED: [Script; 32] = [
+pub(super) static VERSIONED: [Script; 33] = [
     script!("V002__gateway.sql"),
     script!("V003__groups.sql"),
     script!("V004__kafka_partition_lease.sql"),
@@ -92,10 +92,11 @@ pub(super) static VERSIONED: [Script; 32] = [
     script!("V031__offsets_by_topic.sql"),
     script!("V032__gateway_versions.sql"),
     script!("V033__jobs.sql"),
+    script!("V034__schedules.sql"),
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 60] = [
+pub(super) static REPEATABLE: [Script; 62] = [
     script!("log", "R__functions.sql"),
     script!("log", "R__kafka_segments.sql"),
     script!("log", "R__kafka_transactions.sql"),
@@ -151,6 +152,8 @@ pub(super) static REPEATABLE: [Script; 60] = [
     script!("api", "R__jobs.sql"),
     script!("api", "R__list_jobs.sql"),
     script!("api", "R__configure.sql"),
+    script!("api", "R__schedule_times.sql"),
+    script!("api", "R__schedules.sql"),
     script!("api", "R__views.sql"),
     script!("api", "R__schema_registry.sql"),
     script!("older_gateways", "R__older_gateways.sql"),

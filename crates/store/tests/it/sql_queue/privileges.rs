@@ -80,6 +80,7 @@ async fn a_restricted_role_can_use_only_its_topics_and_groups() {
         ("cancel(#)", false),
         ("reschedule(#, now())", false),
         ("create_topic('log')", false),
+        ("schedule('s', '@daily', 'log', '1')", false),
     ] {
         for (login, names, is_allowed) in [
             (format!("SET ROLE {role}"), "'{other}'", false),

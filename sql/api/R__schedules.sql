@@ -1,0 +1,127 @@
+-- Recurring jobs (docs/schedules.md; queues.md section 10).
+
+-- step: validating the job of a tick
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_validate_tick(schedule __SCHEMA__.__PREFIX___kafka_schedule,
+    OUT topic_id bigint, OUT partition_count int, OUT partitioner text, OUT headers jsonb)
+LANGUAGE sql VOLATILE AS $$
+    -- The header with the job's ID has at most 35 bytes.
+    SELECT v.topic_id, v.partition_count, v.partitioner, v.stored_headers FROM __SCHEMA__.__PREFIX___kafka_validate_send($1.topic,
+        jsonb_build_object('pgqueue.schedule.name', $1.name, 'pgqueue.schedule.time', to_char($1.due_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"')),
+        NULL, $1.priority, NULL, coalesce(length(convert_to($1.key, 'UTF8')), 0) + length(convert_to($1.value::text, 'UTF8')) + 35,
+        $1.key IS NOT NULL, $1.key IS NULL) v
+$$;
+
+-- step: schedule
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___schedule(name text, cron text, topic text, value jsonb, time_zone text DEFAULT 'UTC',
+    key text DEFAULT NULL, priority int DEFAULT NULL)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+AS $$
+DECLARE
+    wanted __SCHEMA__.__PREFIX___kafka_schedule := ROW(name, cron, time_zone, topic, key, value, coalesce(priority, {DEFAULT_PRIORITY}), clock_timestamp(), false,
+        NULL::timestamptz, NULL::text);
+    stored __SCHEMA__.__PREFIX___kafka_schedule;
+BEGIN
+    IF octet_length(name) BETWEEN 1 AND 255 IS NOT TRUE THEN
+        RAISE EXCEPTION 'name must have 1 to 255 bytes' USING ERRCODE = 'invalid_parameter_value';
+    ELSIF value IS NULL THEN
+        RAISE EXCEPTION 'value must not be NULL' USING ERRCODE = 'null_value_not_allowed', HINT = 'Pass ''{}'' for a job without arguments.';
+    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_cron(cron), __SCHEMA__.__PREFIX___kafka_check_time_zone(time_zone), __SCHEMA__.__PREFIX___kafka_validate_tick(wanted);
+    LOOP
+        -- An identical call locks nothing, so it delays no tick and does not conflict with one.
+        SELECT * INTO stored FROM __SCHEMA__.__PREFIX___kafka_schedule s WHERE s.name = wanted.name;
+        IF NOT FOUND THEN
+            INSERT INTO __SCHEMA__.__PREFIX___kafka_schedule VALUES (wanted.*) ON CONFLICT DO NOTHING;
+            EXIT WHEN FOUND;
+            CONTINUE;
+        ELSIF (stored.cron, stored.time_zone, stored.topic, stored.key, stored.value::text, stored.priority)
+              IS NOT DISTINCT FROM (cron, time_zone, topic, key, value::text, wanted.priority) THEN
+            RETURN false;
+        END IF;
+        SELECT * INTO stored FROM __SCHEMA__.__PREFIX___kafka_schedule s WHERE s.name = wanted.name FOR UPDATE;
+        CONTINUE WHEN NOT FOUND;
+        PERFORM __SCHEMA__.__PREFIX___kafka_authorize(NULL, stored.topic);
+        IF (stored.cron, stored.time_zone) <> (cron, time_zone) THEN
+            -- Ticks may have been sent since the call began.
+            stored.due_at := greatest(wanted.due_at, stored.last_run_at);
+            stored.is_tick := false;
+        END IF;
+        UPDATE __SCHEMA__.__PREFIX___kafka_schedule s
+           SET cron = wanted.cron, time_zone = wanted.time_zone, topic = wanted.topic, key = wanted.key, value = wanted.value, priority = wanted.priority,
+               due_at = stored.due_at, is_tick = stored.is_tick, last_error = NULL
+         WHERE s.name = wanted.name;
+        EXIT;
+    END LOOP;
+    RETURN true;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___schedule FROM PUBLIC;
+
+-- step: unschedule
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___unschedule(name text)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+AS $$
+DECLARE
+    topic_name text;
+BEGIN
+    IF name IS NULL THEN
+        RAISE EXCEPTION 'name must not be NULL' USING ERRCODE = 'null_value_not_allowed';
+    END IF;
+    DELETE FROM __SCHEMA__.__PREFIX___kafka_schedule s WHERE s.name = $1 RETURNING s.topic INTO topic_name;
+    PERFORM __SCHEMA__.__PREFIX___kafka_authorize(NULL, topic_name);
+    RETURN topic_name IS NOT NULL;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___unschedule FROM PUBLIC;
+
+-- step: sending the due tick of a schedule and storing the next one
+-- version is the xmin of the row from which the gateway has calculated next_tick, a Unix time. If it could not, failure is the reason.
+-- Returns no row if the schedule has changed or is locked. new_error is NULL if the schedule already had the same error.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_schedule(schedule_name text, version text, next_tick bigint, failure text)
+RETURNS TABLE (new_error text)
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    stored __SCHEMA__.__PREFIX___kafka_schedule;
+    target record;
+BEGIN
+    SELECT * INTO stored FROM __SCHEMA__.__PREFIX___kafka_schedule s WHERE s.name = schedule_name AND s.xmin::text = version FOR UPDATE SKIP LOCKED;
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+    <<send>>
+    BEGIN
+        EXIT send WHEN NOT stored.is_tick;
+        -- The block writes nothing, so it uses no subtransaction ID. Any other error leaves the tick due.
+        BEGIN
+            target := __SCHEMA__.__PREFIX___kafka_validate_tick(stored);
+        EXCEPTION WHEN undefined_object OR program_limit_exceeded OR data_exception THEN
+            failure := SQLERRM;
+            EXIT send;
+        END;
+        PERFORM __SCHEMA__.__PREFIX___kafka_place_job(ROW(nextval('__SCHEMA__.__PREFIX___message_id_seq'), target.topic_id, NULL::timestamptz, stored.priority::smallint,
+            stored.key, convert_to(stored.value::text, 'UTF8'), target.headers), target.partitioner, target.partition_count);
+        stored.last_run_at := stored.due_at;
+    END;
+    UPDATE __SCHEMA__.__PREFIX___kafka_schedule s
+       SET due_at = coalesce(to_timestamp(next_tick), clock_timestamp() + interval '1 minute'), is_tick = next_tick IS NOT NULL,
+           last_run_at = stored.last_run_at, last_error = failure
+     WHERE s.name = schedule_name;
+    RETURN QUERY SELECT nullif(failure, stored.last_error);
+END
+$$;
+
+-- step: the view of schedules
+CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___schedules AS
+SELECT s.name, s.cron, s.time_zone, s.topic, s.key, s.value, s.priority, CASE WHEN s.is_tick THEN s.due_at END AS next_run_at, s.last_run_at,
+       s.last_error
+  FROM __SCHEMA__.__PREFIX___kafka_schedule s;
