@@ -59,6 +59,38 @@ BEGIN
 END
 $$;
 
+-- step: claiming the unique keys of Kafka records
+-- Returns the positions, from 0, of the keys that are taken. If another transaction is claiming a key, it claims none and returns that
+-- key's position as blocked. Every caller claims in the same order, so gateways do not deadlock.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_claim_record_keys(topic_ids bigint[], key_hashes bytea[], windows_ms bigint[],
+    OUT duplicates int[], OUT blocked int)
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_seqscan = off
+SET jit = off
+SET lock_timeout = '20ms'
+AS $$
+DECLARE
+    claim  record;
+    holder bigint;
+BEGIN
+    duplicates := '{}';
+    FOR claim IN SELECT * FROM unnest(topic_ids, key_hashes, windows_ms) WITH ORDINALITY k(topic_id, key_hash, window_ms, number)
+                  ORDER BY k.topic_id, k.key_hash, k.number LOOP
+        blocked := claim.number - 1;
+        holder := __SCHEMA__.__PREFIX___kafka_claim_unique_key(
+            ROW(claim.topic_id, clock_timestamp() + claim.window_ms * interval '1 millisecond', NULL, false, claim.key_hash));
+        IF holder IS NOT NULL THEN
+            duplicates := duplicates || blocked;
+        END IF;
+    END LOOP;
+    blocked := NULL;
+EXCEPTION WHEN lock_not_available THEN
+    duplicates := '{}';
+END
+$$;
+
 -- step: validating a run time
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_check_run_at(run_at timestamptz)
 RETURNS void

@@ -42,6 +42,7 @@ LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
         ('pgqueue.priority.bands', 'bands', NULL, NULL, NULL),
         ('pgqueue.scheduling.headers', 'boolean', NULL, NULL, NULL),
         ('pgqueue.storage.format', 'word', NULL, NULL, '{batches,rows}'::text[]),
+        ('pgqueue.unique.window.ms', 'integer', 0, NULL, NULL),
         ('pgqueue.value.payload.validation', 'boolean', NULL, NULL, NULL),
         ('preallocate', 'boolean', NULL, NULL, NULL),
         ('remote.copy.lag.bytes', 'integer', -1, NULL, NULL),

@@ -61,7 +61,7 @@ pub use queue::{
     PendingDeadLetters, QueueDepth, QueueSweeper, QueueUpkeep, Queues, Redrive, RedriveRequest, Redriven, ShareMember,
     SharePosition, StartOffset, WakeUps,
 };
-pub use record::{MAX_PRIORITY, PayloadCompression, STORAGE_FORMAT, Schedule, Scheduling, StorageFormat};
+pub use record::{MAX_PRIORITY, PayloadCompression, STORAGE_FORMAT, Schedule, Scheduling, StorageFormat, unique_key};
 pub use recovery::Recovery;
 pub use registry::{
     ContextRow, DeletionToken, NewSchema, NewVersion, Page, RegistryConnection, RegistryQueries, RegistryTables,

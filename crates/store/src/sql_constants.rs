@@ -26,6 +26,7 @@ static CONSTANTS: LazyLock<HashMap<&str, String>> = LazyLock::new(|| {
         ("FLAG_BATCH", flags::SEGMENT.to_string()),
         ("FLAG_ABORTED", flags::ABORTED.to_string()),
         ("FLAG_SCHEDULED", flags::SCHEDULED.to_string()),
+        ("FLAG_DUPLICATE", flags::DUPLICATE.to_string()),
         ("COMPRESSION_NONE", PLAIN.to_string()),
         ("COMPRESSION_SNAPPY", SNAPPY.to_string()),
         ("MAX_PARTITIONS", MAX_PARTITIONS.to_string()),

@@ -107,6 +107,9 @@ pub(crate) const ALL: &[ConfigDef] = configs! {
         Enforced("Storage format of new records. With rows, each record is a table row that SQL, pgQueue workers and \
             Kafka clients can read. With batches, each record batch is stored as it was sent, which is faster, \
             but pgQueue workers cannot read it.");
+    "pgqueue.unique.window.ms", Long, "0", None, Integer(0, i64::MAX),
+        Enforced("How long a record's pgqueue.unique.key header makes the topic discard later records with the same \
+            header value, in milliseconds. 0 disables deduplication.");
     "pgqueue.value.payload.validation", Boolean, "false", None, Boolean,
         Enforced("Like confluent.value.schema.validation, but the value must also decode with its schema.");
     "preallocate", Boolean, "false", Some("log.preallocate"), Boolean, NO_FILES;

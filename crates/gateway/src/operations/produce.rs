@@ -58,7 +58,7 @@ pub(crate) async fn append(
     };
     let supports_zstd = producer.supports_zstd;
     let check = move |batch: &ProducedBatch| check_for_topic(batch, supports_zstd, &config, now_ms());
-    let Prepared { mut batch, format, scheduling, schemas, memory } =
+    let Prepared { mut batch, format, scheduling, unique_window_ms, schemas, memory } =
         prepare(&shared.limits.budgets.batches, sent, limits, config, check).await?;
     shared.schema_watch.record(topic, &schemas);
     if config.validates_schemas() {
@@ -74,6 +74,7 @@ pub(crate) async fn append(
         format,
         log_append_time: config.log_append_time,
         scheduling,
+        unique_window_ms,
         transactional_id: producer.transactional_id.cloned(),
         begins_at_zero: producer.begins_at_zero,
         // A batch row has no keys for a row security policy, which applies when the transaction commits instead.

@@ -71,3 +71,4 @@ mod topic_ids;
 mod topics;
 mod truncation;
 mod two_gateways;
+mod unique_keys;

@@ -3,7 +3,7 @@ use std::{collections::BTreeMap, ops::RangeInclusive};
 use wire::batch::Compression;
 
 use super::schema_check::SchemaCheck;
-use crate::record::{SCHEDULING_HEADERS, STORAGE_FORMAT, StorageFormat};
+use crate::record::{MAX_UNIQUE_WINDOW_MS, SCHEDULING_HEADERS, STORAGE_FORMAT, StorageFormat, UNIQUE_WINDOW_MS};
 
 /// The configurations of a topic that writing and reading go by: its own over the dynamic defaults of the brokers over
 /// Kafka's (`LogConfig.java`). Parsed when the topic is read from its row, not for each batch.
@@ -24,6 +24,8 @@ pub struct TopicConfig {
     pub storage_format: StorageFormat,
     /// `pgqueue.scheduling.headers`: record headers set priorities and delays. It has no broker-level default.
     pub scheduling_headers: bool,
+    /// `pgqueue.unique.window.ms`; `None` if the topic ignores unique keys.
+    pub unique_window_ms: Option<i64>,
     /// Schema validation of keys and values; `None` if it is off.
     pub key_check: Option<SchemaCheck>,
     pub value_check: Option<SchemaCheck>,
@@ -55,6 +57,7 @@ impl TopicConfig {
                 _ => StorageFormat::Rows,
             },
             scheduling_headers: own.get(SCHEDULING_HEADERS).is_some_and(|value| value.eq_ignore_ascii_case("true")),
+            unique_window_ms: number(UNIQUE_WINDOW_MS).filter(|ms| *ms > 0).map(|ms| ms.min(MAX_UNIQUE_WINDOW_MS)),
             key_check: SchemaCheck::parse(own, "key"),
             value_check: SchemaCheck::parse(own, "value"),
             timestamp_before_max_ms: number("message.timestamp.before.max.ms").unwrap_or(i64::MAX),

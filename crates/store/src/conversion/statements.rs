@@ -10,11 +10,12 @@ const IS_SETTLED: &str = "coalesce(m.kafka_flags, 0) & {FLAG_ABORTED} = 0 \
     AND m.enqueue_seq < coalesce({kafka_first_open}($1, $2), 9223372036854775807)";
 
 /// Fragment: a batch row cannot hold the priority or delay of the record row `m`. If `m` ends an idempotent producer's batch,
-/// this applies to all rows of that batch, because duplicate detection needs its record count (storage.md D6).
+/// this applies to all rows of that batch, because duplicate detection needs its record count (storage.md D6). The same
+/// holds for a batch with a discarded duplicate.
 const IS_SCHEDULED: &str = "(m.priority <> 5 OR m.kafka_deliver_at IS NOT NULL \
     OR m.kafka_producer_id IS NOT NULL AND EXISTS (SELECT FROM {message} s WHERE s.topic_id = $1 AND s.partition_id = $2 \
       AND s.enqueue_seq > m.enqueue_seq - m.kafka_batch_records AND s.enqueue_seq < m.enqueue_seq \
-      AND (s.priority NOT IN (-1, 5) OR s.kafka_deliver_at IS NOT NULL)))";
+      AND (s.priority NOT IN (-1, 5) OR s.kafka_deliver_at IS NOT NULL OR s.kafka_flags & {FLAG_DUPLICATE} <> 0)))";
 
 statements! {
     /// Of stored records that are to be written in another way.

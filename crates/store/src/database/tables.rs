@@ -134,6 +134,8 @@ tables! {
     kafka_time_partitions,
     /// Function: () → the same bounds, and those of the gaps that a default partition fills.
     kafka_time_ranges,
+    /// Function: (topics, key hashes, windows) → the duplicates, or the key that another transaction is claiming.
+    kafka_claim_record_keys,
     /// Function: () → how many offsets of pgQueue's workers it has moved.
     kafka_advance_workers,
     /// Function: (now, where to go on) → where to go on, how many; writes ends of logs to the ledger.

@@ -33,6 +33,9 @@ statements! {
     copy_predicted_rows: "COPY {message} ({row_columns}) FROM STDIN (FORMAT binary) \
         WHERE {kafka_skipped_partitions}() = '{}' OR NOT {kafka_skipped_partitions}() ? {partition_key}";
 
+    /// ($1 topic ids, $2 key hashes, $3 windows in milliseconds) → duplicates, blocked: positions in these arrays, from 0.
+    claim_record_keys: "SELECT duplicates, blocked FROM {kafka_claim_record_keys}($1, $2, $3)";
+
     /// Writes to the WAL, so that its commit waits until a synchronous standby has all that was committed before.
     wait_for_standby: "SELECT FROM {kafka_cluster} FOR KEY SHARE";
 

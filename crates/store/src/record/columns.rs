@@ -187,6 +187,8 @@ pub(crate) mod flags {
     pub(crate) const ABORTED: i16 = 32;
     /// Such a batch, of a transaction whose commit applies the scheduling headers of its records.
     pub(crate) const SCHEDULED: i16 = 64;
+    /// The row holds no record, because the record's unique key was taken.
+    pub(crate) const DUPLICATE: i16 = 128;
 }
 
 /// Values of `payload_compression`.

@@ -47,11 +47,13 @@ pub(crate) struct RowCursor<'b> {
     index: i32,
     /// The partition's running maximum before the next row.
     max_timestamp: i64,
+    /// The records that are stored as empty rows, in ascending order.
+    pub(crate) duplicates: Vec<Seq>,
 }
 
 impl<'b> RowCursor<'b> {
     pub(crate) fn new(batch: &'b ProducedBatch, at: Placement, max_timestamp: i64) -> Self {
-        Self { batch, at, records: Records::new(&batch.records), index: 0, max_timestamp }
+        Self { batch, at, records: Records::new(&batch.records), index: 0, max_timestamp, duplicates: Vec::new() }
     }
 
     pub(crate) fn is_finished(&self) -> bool {
@@ -155,7 +157,7 @@ impl RowMaker {
         cursor.index += 1;
         cursor.max_timestamp = timestamp.max(max_timestamp);
         let ends_batch = header.producer_id >= 0 && cursor.is_finished();
-        Some(Row {
+        let row = Row {
             seq: at.first_seq.plus(i64::from(index)),
             timestamp: at.log_append_time.is_none().then_some(timestamp),
             max_timestamp: (timestamp < max_timestamp).then_some(max_timestamp),
@@ -164,7 +166,8 @@ impl RowMaker {
             base_sequence: ends_batch.then_some(header.base_sequence),
             batch_records: ends_batch.then_some(header.records_count),
             ..self.row(&record, at)
-        })
+        };
+        Some(if cursor.duplicates.binary_search(&row.seq).is_ok() { emptied(row) } else { row })
     }
 
     /// What comes from the record alone.
@@ -225,6 +228,19 @@ impl RowMaker {
             base_sequence: None,
             batch_records: None,
         }
+    }
+}
+
+/// The row of a duplicate. It keeps the producer's state, and the key, on which a row security policy may depend.
+fn emptied(row: Row<'_>) -> Row<'_> {
+    Row {
+        priority: priority::SEGMENT,
+        deliver_at: None,
+        payload: &[],
+        payload_compression: PLAIN,
+        headers: None,
+        flags: Some(row.flags.unwrap_or(0) | flags::DUPLICATE),
+        ..row
     }
 }
 

@@ -11,6 +11,7 @@ mod headers;
 mod schedule;
 mod storage_format;
 mod timestamp;
+mod unique_key;
 
 pub(crate) use chunk::RowChunk;
 pub(crate) use columns::{
@@ -26,3 +27,5 @@ pub(crate) use schedule::SCHEDULING_HEADERS;
 pub use schedule::{MAX_PRIORITY, Schedule, Scheduling};
 pub use storage_format::{STORAGE_FORMAT, StorageFormat};
 pub(crate) use timestamp::Timestamp;
+pub use unique_key::unique_key;
+pub(crate) use unique_key::{MAX_UNIQUE_WINDOW_MS, UNIQUE_WINDOW_MS};

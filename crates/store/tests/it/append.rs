@@ -375,6 +375,7 @@ async fn a_writer_that_panics_gives_its_partitions_back_and_goes_on() {
         format: StorageFormat::Rows,
         log_append_time: false,
         scheduling: store::Scheduling::None,
+        unique_window_ms: None,
         transactional_id: None,
         begins_at_zero: false,
         role: None,

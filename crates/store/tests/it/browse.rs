@@ -215,6 +215,7 @@ async fn append_transaction(log: &Log, rng: &mut StdRng, partition: i32) {
         format: StorageFormat::Batches,
         log_append_time: log.log_append_time,
         scheduling: store::Scheduling::None,
+        unique_window_ms: None,
         transactional_id: None,
         begins_at_zero: false,
         role: None,

@@ -111,6 +111,7 @@ impl Log {
             format: self.format,
             log_append_time: self.log_append_time,
             scheduling: store::Scheduling::None,
+            unique_window_ms: None,
             transactional_id: None,
             begins_at_zero: false,
             role: None,

@@ -94,6 +94,7 @@ impl Log {
             format: StorageFormat::Batches,
             log_append_time: self.log_append_time,
             scheduling: store::Scheduling::None,
+            unique_window_ms: None,
             transactional_id: transactional_id.map(Into::into),
             begins_at_zero: false,
             role: None,

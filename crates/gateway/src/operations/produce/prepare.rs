@@ -1,7 +1,7 @@
 //! Validates a batch and brings it into its stored form, reserving memory before it is allocated.
 
 use bytes::Bytes;
-use store::{Scheduling, StorageFormat, TopicConfig};
+use store::{Scheduling, StorageFormat, TopicConfig, unique_key};
 use wire::{
     ErrorCode,
     batch::{BatchError, BatchView, Compression, ProduceLimits, ProducedBatch},
@@ -20,6 +20,7 @@ pub(super) struct Prepared {
     pub(super) batch: ProducedBatch,
     pub(super) format: StorageFormat,
     pub(super) scheduling: Scheduling,
+    pub(super) unique_window_ms: Option<i64>,
     pub(super) schemas: Vec<SchemaUse>,
     pub(super) memory: BatchReservation,
 }
@@ -83,9 +84,12 @@ impl Input {
         };
         check(&batch)?;
         let scheduling = if config.scheduling_headers { Scheduling::of(&batch) } else { Scheduling::None };
+        let unique_window_ms = config.unique_window_ms.filter(|_| batch.records().any(|it| unique_key(&it).is_some()));
         let format = match scheduling {
             // A transactional batch becomes rows when its transaction commits.
             _ if batch.header.is_transactional() => StorageFormat::Batches,
+            // A duplicate cannot be removed from a batch row.
+            _ if unique_window_ms.is_some() => StorageFormat::Rows,
             Scheduling::None => config.storage_format,
             // Only record rows have a priority and a delay.
             Scheduling::Priorities | Scheduling::Delays => StorageFormat::Rows,
@@ -106,7 +110,7 @@ impl Input {
             needed += if is_compressed { batch.records.len() } else { 0 };
         }
         memory.shrink_to(needed);
-        Ok(Attempt::Done(Box::new(Prepared { batch, format, scheduling, schemas, memory })))
+        Ok(Attempt::Done(Box::new(Prepared { batch, format, scheduling, unique_window_ms, schemas, memory })))
     }
 }
 

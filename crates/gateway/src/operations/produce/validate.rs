@@ -1,7 +1,7 @@
 //! Checks a batch against its topic's configuration.
 
 use kafka_protocol::protocol::StrBytes;
-use store::{Schedule, StorageFormat, Topic, TopicConfig};
+use store::{Schedule, StorageFormat, Topic, TopicConfig, unique_key};
 use wire::{
     ErrorCode,
     batch::{Compression, ProducedBatch, Record},
@@ -46,7 +46,11 @@ pub(super) fn check_for_topic(
     if config.scheduling_headers && batch.sizes.headers > 0 {
         reject_records(batch, ErrorCode::InvalidRecord, |record| Schedule::of(record).err())?;
     }
-    let may_become_rows = config.storage_format == StorageFormat::Rows || config.scheduling_headers;
+    let deduplicates = config.unique_window_ms.is_some();
+    if deduplicates && batch.sizes.headers > 0 {
+        reject_records(batch, ErrorCode::InvalidRecord, |record| unique_key_error(batch, record))?;
+    }
+    let may_become_rows = config.storage_format == StorageFormat::Rows || config.scheduling_headers || deduplicates;
     if may_become_rows && batch.sizes.headers > MAX_HEADERS {
         refuse_records(batch, ErrorCode::InvalidRecord, TOO_MANY_HEADERS, |record| record.headers.len() > MAX_HEADERS)?;
     }
@@ -60,6 +64,21 @@ pub(super) fn check_for_topic(
         })?;
     }
     Ok(())
+}
+
+/// Bounds the time and memory that claiming the keys of one batch takes.
+const MAX_UNIQUE_RECORDS: usize = 100_000;
+
+fn unique_key_error(batch: &ProducedBatch, record: &Record<'_>) -> Option<&'static str> {
+    if unique_key(record)?.is_empty() {
+        Some("Header pgqueue.unique.key must not be null or empty")
+    } else if batch.header.is_transactional() {
+        Some("Header pgqueue.unique.key is not supported in transactions; use a producer without transactional.id")
+    } else if batch.record_count() > MAX_UNIQUE_RECORDS {
+        Some("A batch with header pgqueue.unique.key can have at most 100000 records; reduce batch.size")
+    } else {
+        None
+    }
 }
 
 const NO_KEY: &str = "Compacted topic cannot accept message without key";

@@ -435,6 +435,7 @@ mod tests {
                 format: StorageFormat::Rows,
                 log_append_time: false,
                 scheduling: crate::Scheduling::None,
+                unique_window_ms: None,
                 transactional_id: None,
                 begins_at_zero: false,
                 role: None,

@@ -10,6 +10,8 @@ const LARGE_ROWS: usize = 20_000;
 const LARGE_BYTES: usize = 8 * 1024 * 1024;
 /// Record headers that count as one row.
 const HEADERS_PER_ROW: usize = 8;
+/// Rows that a record counts as if it claims a unique key.
+const ROWS_PER_UNIQUE_RECORD: usize = 5;
 /// Batches up to this size may exceed the row limit by a tenth, so that they need not queue behind a backlog.
 const SMALL_ROWS: usize = 128;
 /// Long enough to make the cost of the commit negligible.
@@ -19,8 +21,11 @@ const MAX_ROWS: usize = 200_000;
 impl Append {
     /// The work for PostgreSQL, in rows.
     pub(super) fn weight(&self) -> usize {
+        let rows_per_record = if self.unique_window_ms.is_some() { ROWS_PER_UNIQUE_RECORD } else { 1 };
         match self.format {
-            StorageFormat::Rows => self.batch.record_count() + self.batch.sizes.headers / HEADERS_PER_ROW,
+            StorageFormat::Rows => {
+                rows_per_record * self.batch.record_count() + self.batch.sizes.headers / HEADERS_PER_ROW
+            }
             StorageFormat::Batches => 1,
         }
     }

@@ -5,7 +5,7 @@ WITH log AS MATERIALIZED (
 )
 SELECT end_offset - $3 AS later_offsets,
        (SELECT coalesce(sum({kafka_row_records}(m.kafka_flags, m.kafka_batch_records)), 0) FROM {message} m
-         WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq > from_offset AND {has_records}
+         WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq > from_offset AND ({has_records} OR m.kafka_flags & {FLAG_DUPLICATE} <> 0)
        ) < end_offset - from_offset AS has_deleted,
        EXISTS (SELECT FROM {kafka_epoch_start} WHERE topic_id = $1 AND partition_id = $2 AND start_offset >= $3) AS was_recovered
   FROM log

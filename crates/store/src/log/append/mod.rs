@@ -19,6 +19,7 @@ mod tail_ranges;
 mod time_window;
 mod transaction;
 mod types;
+mod unique_keys;
 mod writer;
 
 pub(super) use batcher::Batcher;

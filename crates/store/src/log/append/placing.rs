@@ -1,7 +1,10 @@
 //! Where the batches of a partition go: which seqs they get, which are repeats, which are refused. It only
 //! decides; a transaction writes what is to be written and answers when that is committed.
 
-use std::{collections::VecDeque, sync::Arc};
+use std::{
+    collections::{BTreeSet, VecDeque},
+    sync::Arc,
+};
 
 use wire::batch::{BatchHeader, ProducedBatch};
 
@@ -38,6 +41,8 @@ pub(super) struct Placing {
     batches: Vec<Placed>,
     /// Of the log when they are written.
     pub(super) next_seq: Seq,
+    /// The records whose unique keys are taken.
+    pub(super) duplicates: BTreeSet<Seq>,
 }
 
 /// What only Postgres knows of an append.
@@ -61,7 +66,7 @@ impl Placing {
         time_ms: Option<i64>,
         refusal: impl Fn(usize, &BatchHeader) -> Option<Refusal>,
     ) -> Placing {
-        let mut placing = Placing { batches: Vec::new(), next_seq };
+        let mut placing = Placing { batches: Vec::new(), next_seq, duplicates: BTreeSet::new() };
         for (place, batch) in batches.enumerate() {
             let header = &batch.header;
             if let Some(refusal) = refusal(place, header).filter(|_| header.is_transactional()) {
@@ -101,7 +106,7 @@ impl Placing {
 
     /// Of a partition that does not exist, whose log ends at `next_seq` all the same.
     pub(super) fn nowhere(batches: usize, next_seq: Seq) -> Placing {
-        Placing { batches: vec![Placed::UnknownPartition; batches], next_seq }
+        Placing { batches: vec![Placed::UnknownPartition; batches], next_seq, duplicates: BTreeSet::new() }
     }
 
     pub(super) fn has_writes(&self) -> bool {

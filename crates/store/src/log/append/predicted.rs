@@ -102,14 +102,18 @@ fn is_small(work: &[Work]) -> bool {
     rows <= MAX_ROWS && bytes <= MAX_BYTES
 }
 
-/// The log end, if it and the producers' latest batches are cached, and no batch needs the database's time or a role.
+/// The log end, if it and the producers' latest batches are cached, and no batch needs the database's time, a role or
+/// unique keys.
 fn expected_end(item: &Work) -> Option<Seq> {
     let memory = &item.memory;
     let knows = |id: i64| id < 0 || memory.producers.knows(id);
     let is_known = !memory.is_suspect
         && item.pending.iter().all(|pending| {
             let append = &pending.append;
-            !append.needs_database_time() && append.role.is_none() && knows(append.batch.header.producer_id)
+            !append.needs_database_time()
+                && append.role.is_none()
+                && append.unique_window_ms.is_none()
+                && knows(append.batch.header.producer_id)
         });
     memory.next_seq.filter(|_| is_known)
 }

@@ -38,7 +38,10 @@ impl<'w> Batches<'w> {
     pub(super) fn add(&mut self, item: &'w mut Work, placing: &Placing, now_ms: Option<i64>) {
         let first = self.written.len();
         for (append, first_seq) in placing.writes(&item.pending) {
-            let cursor = RowCursor::new(&append.batch, append.placement(first_seq, now_ms), item.memory.max_timestamp);
+            let mut cursor =
+                RowCursor::new(&append.batch, append.placement(first_seq, now_ms), item.memory.max_timestamp);
+            let seqs = first_seq..first_seq.plus(append.batch.header.records_count.into());
+            cursor.duplicates.extend(placing.duplicates.range(seqs));
             item.memory.max_timestamp = cursor.final_max_timestamp();
             self.batches.push((append, cursor));
             if append.batch.header.is_transactional() {

@@ -39,8 +39,12 @@ impl Part {
             match append.format {
                 StorageFormat::Rows => {
                     for record in batch.records() {
+                        let seq = first_seq.plus(i64::from(record.offset_delta));
+                        if self.placing.duplicates.contains(&seq) {
+                            continue;
+                        }
                         push(&Stored::Record(RecordRow {
-                            seq: first_seq.plus(i64::from(record.offset_delta)),
+                            seq,
                             timestamp: log_append_time.unwrap_or_else(|| batch.timestamp(&record)),
                             log_append_time: append.log_append_time,
                             key: record.key,

@@ -13,6 +13,7 @@ use super::{
     rows::Batches,
     stored_batches::StoredBatches,
     types::Append,
+    unique_keys::claim_unique_keys,
 };
 use crate::{
     database::{Bind, Bound, PipelinedTransaction},
@@ -87,12 +88,13 @@ async fn place_all(
     let mut found = lock(log, transaction, work, waits).await?;
     let connection = transaction.connection().await?;
     let mut parts = Vec::with_capacity(work.len());
-    for item in work {
+    for item in &mut *work {
         parts.push(match found.locked.remove(&item.partition) {
             Some(locked) => Some(place(log, connection, item, &locked, &mut found).await?),
             None => None,
         });
     }
+    claim_unique_keys(log, connection, work, &mut parts).await?;
     Ok(parts)
 }
 

@@ -20,6 +20,9 @@ pub struct Append {
     pub log_append_time: bool,
     /// Unless this is [`Scheduling::None`], the format must be rows or the batch must be transactional.
     pub scheduling: Scheduling,
+    /// For how long the records claim their unique keys, or `None` if they claim none. If it is set, the format must be
+    /// rows.
+    pub unique_window_ms: Option<i64>,
     /// That the client names, which its producer must have; `None`: it is not asked.
     pub transactional_id: Option<Arc<str>>,
     /// With each transaction its producer begins at sequence 0 (KIP-890), also where nothing is known of it.
