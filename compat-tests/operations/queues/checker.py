@@ -10,10 +10,9 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import Optional
 
-from workload import ACCEPT, CONFIRMED, DELIVERY_LIMIT, EXTEND, LOCK, REJECT, RELEASE, STALE, UNKNOWN
-
-#: Kafka timestamps are rounded down to milliseconds.
-RESOLUTION = 0.001
+from job_rules import HISTORY_RULES, RECORD_RULES
+from workload import (ACCEPT, CANCEL, CONFIRMED, DEFAULT_PRIORITY, DELIVERY_LIMIT, DUPLICATE, EXPIRING_TOPIC, EXTEND, LOCK, REJECT, RELEASE,
+                      RESCHEDULE, RESOLUTION, SCHEDULES, STALE, UNKNOWN)
 
 
 @dataclass
@@ -30,6 +29,19 @@ class Attempt:
     @property
     def is_possible(self):
         return self.outcome in (CONFIRMED, UNKNOWN)
+
+
+@dataclass
+class Change:
+    """A call of `cancel` or `reschedule`. Its outcome is STALE if it returned false."""
+
+    id: str
+    job: int
+    action: str
+    run_at: float
+    asked: float
+    outcome: str = UNKNOWN
+    done: float = float("inf")
 
 
 @dataclass
@@ -70,8 +82,16 @@ class Record:
     priority: int
     delay: float
     asked: float
-    #: "sent", "aborted" or UNKNOWN.
+    key: Optional[str] = None
+    unique_key: Optional[str] = None
+    #: "sent", "aborted", DUPLICATE or UNKNOWN.
     state: str = UNKNOWN
+    #: After the commit, if SQL sent the record.
+    done: Optional[float] = None
+    #: The ID that `enqueue` returned, and when it did.
+    job: Optional[int] = None
+    returned: Optional[float] = None
+    changes: list = field(default_factory=list)
     #: Partition and offset, if the producer learned them.
     position: Optional[list] = None
     deliveries: list = field(default_factory=list)
@@ -86,6 +106,26 @@ class Record:
     def attempts(self, action):
         return [attempt for delivery in self.deliveries for attempt in delivery.attempts if attempt.action == action]
 
+    def possible_changes(self, action):
+        return [change for change in self.changes if change.action == action and change.outcome in (CONFIRMED, UNKNOWN)]
+
+    def is_stored(self):
+        return self.state == "sent" or bool(self.deliveries)
+
+    def has_unique_key_of(self, other):
+        return self.unique_key is not None and (self.topic, self.unique_key) == (other.topic, other.unique_key)
+
+    def endings(self):
+        return sum(attempt.outcome == CONFIRMED for attempt in self.attempts(ACCEPT)) + len(self.dead_letters)
+
+    def due(self):
+        """The earliest run time that no later reschedule has certainly replaced."""
+        moves = self.possible_changes(RESCHEDULE)
+        replaced_before = max((move.asked for move in moves if move.outcome == CONFIRMED), default=None)
+        if replaced_before is None:
+            return min([self.asked + self.delay, *(move.run_at for move in moves)])
+        return min(move.run_at for move in moves if move.done >= replaced_before)
+
 
 class History:
     def __init__(self, events):
@@ -95,18 +135,26 @@ class History:
         self.records = {event["id"]: Record(**event) for event in kinds["send"]}
         self.deliveries = {event["id"]: Delivery(**event) for event in kinds["delivery"]}
         self.attempts = {event["id"]: Attempt(**event) for event in kinds["attempt"]}
-        self.unsent = []
+        self.changes = {event["id"]: Change(**event) for event in kinds["change"]}
+        self.schedules, self.ticks, self.retention_samples = kinds["schedule"], kinds["tick"], kinds["retention"]
+        self.unsent, self.jobs = [], {}
+        for tick in self.ticks:
+            _, topic, key = SCHEDULES[tick["name"]]
+            self.records[tick["record"]] = Record(tick["record"], topic, DEFAULT_PRIORITY, 0, tick["at"], key, state="sent")
         for state in ("sent", "aborted"):
             for event in kinds[state]:
                 for record in event["records"]:
                     self.records[record].state, self.records[record].position = state, event.get("position")
+                    self.records[record].done = event.get("done")
         for event in kinds["outcome"]:
-            self.attempts[event["attempt"]].outcome, self.attempts[event["attempt"]].done = event["outcome"], event["done"]
+            attempt = self.attempts.get(event["attempt"]) or self.changes[event["attempt"]]
+            attempt.outcome, attempt.done = event["outcome"], event["done"]
         for attempt in self.attempts.values():
             for delivery in attempt.deliveries:
                 self.deliveries[delivery].attempts.append(attempt)
         for delivery in self.deliveries.values():
             self._record(delivery.record).deliveries.append(delivery)
+        self._link_jobs(kinds["enqueued"])
         for event in kinds["dead letter"]:
             self._record(event["record"]).dead_letters.append(event)
         for event in kinds["result"]:
@@ -116,6 +164,26 @@ class History:
                 attempt.outcome = CONFIRMED
         for attempt in [attempt for record in self.records.values() for attempt in late_successes(record)]:
             attempt.outcome = UNKNOWN
+        for record in self.records.values():
+            # A job can still be changed after a receive that was rolled back.
+            changed = max((change.done for action in (CANCEL, RESCHEDULE) for change in record.possible_changes(action)), default=-1)
+            record.deliveries = [each for each in record.deliveries if each.asked > changed or each in record.committed_deliveries()]
+
+    def _link_jobs(self, events):
+        """The first call that returned an ID has created the job, because a duplicate waits for that call's commit."""
+        for event in sorted(events, key=lambda event: event["returned"]):
+            record = self.records[event["record"]]
+            record.job, record.returned = event["job"], event["returned"]
+            holder = self.jobs.setdefault(record.job, record)
+            if not holder.is_stored() and (record.deliveries or not record.has_unique_key_of(holder)):
+                # After a crash, PostgreSQL can repeat a sequence value that no committed transaction has used.
+                self.jobs[record.job] = record
+            elif holder is not record and record.state != "aborted":
+                record.state = DUPLICATE
+                holder.state = "sent" if holder.state == UNKNOWN else holder.state
+        for change in self.changes.values():
+            if change.job in self.jobs:
+                self.jobs[change.job].changes.append(change)
 
     def _record(self, record):
         if record not in self.records:
@@ -125,7 +193,8 @@ class History:
     def violations(self):
         """Pairs of a record's ID and a description. The history must end with empty queues."""
         return [(record, "never sent") for record in self.unsent] + [
-            (record.id, violation) for record in self.records.values() for rule in RULES for violation in rule(record)]
+            (record.id, violation) for record in self.records.values() for rule in RULES for violation in rule(record)] + [
+            violation for rule in HISTORY_RULES for violation in rule(self)]
 
 
 def is_sql(delivery):
@@ -161,12 +230,13 @@ def finished_once(record):
     accepts = [(attempt, is_sql(delivery)) for delivery in record.deliveries for attempt in delivery.attempts if attempt.action == ACCEPT]
     if sorted(attempt.id for attempt in record.results) != sorted(a.id for a, by_sql in accepts if by_sql and a.outcome == CONFIRMED):
         yield "its result rows differ from its committed acks"
-    endings = sum(attempt.outcome == CONFIRMED for attempt, _ in accepts) + len(record.dead_letters)
+    endings = record.endings()
     if endings > 1:
         yield f"accepted or dead-lettered {endings} times"
     # A SQL ack without a result row did not commit.
     is_maybe_accepted = any(attempt.outcome == UNKNOWN and not by_sql for attempt, by_sql in accepts)
-    if not endings and not is_maybe_accepted and (record.state == "sent" or record.deliveries):
+    is_maybe_removed = record.topic == EXPIRING_TOPIC or record.possible_changes(CANCEL) and not record.deliveries
+    if not endings and not is_maybe_accepted and not is_maybe_removed and record.is_stored():
         yield "neither accepted nor dead-lettered"
 
 
@@ -208,7 +278,7 @@ def not_delivered_after_the_end(record):
 
 def not_delivered_early(record):
     for delivery in record.deliveries:
-        if delivery.received < record.asked + record.delay - RESOLUTION:
+        if delivery.received < record.due() - RESOLUTION:
             yield f"delivered before its delay in {delivery.id}"
     for earlier, later in itertools.permutations(record.deliveries, 2):
         for attempt in earlier.confirmed(RELEASE):
@@ -225,4 +295,4 @@ def not_stale_early(record):
 
 
 RULES = (intact, finished_once, dead_for_a_reason, counted, held_by_one_worker, settled_once_per_delivery,
-         not_delivered_after_the_end, not_delivered_early, not_stale_early)
+         not_delivered_after_the_end, not_delivered_early, not_stale_early, *RECORD_RULES)

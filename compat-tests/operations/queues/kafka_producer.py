@@ -1,10 +1,10 @@
-"""An idempotent producer. On the topic that stores rows, headers give its records priorities and delays."""
+"""An idempotent producer. On the topics that store rows, headers give its records priorities and delays."""
 
 import functools
 import time
 
 from confluent_kafka import Producer
-from workload import DEFAULT_PRIORITY, PARTITIONS, TOPICS
+from workload import DEFAULT_PRIORITY, KEYS, PARTITIONS, TOPICS
 
 
 def new_producer(bootstrap, config):
@@ -16,12 +16,12 @@ def produce_batch(journal, producer, on_delivery):
     random, records = journal.random, []
     topic, partition = random.choice(TOPICS), random.randrange(PARTITIONS)
     for _ in range(random.randint(1, 20)):
-        priority, delay, headers = DEFAULT_PRIORITY, 0, {}
-        if topic == "rows" and random.random() < 0.5:
+        key, priority, delay, headers = random.choice(KEYS), DEFAULT_PRIORITY, 0, {}
+        if topic != "batches" and random.random() < 0.5:
             priority, delay = random.randrange(10), random.choice((0, 0, 0.25, 1.5))
             headers = {"pgqueue.priority": str(priority), "pgqueue.delay.ms": str(round(delay * 1000))}
-        records.append(journal.write("send", topic=topic, priority=priority, delay=delay, asked=time.time()))
-        producer.produce(topic, records[-1], partition=partition, headers=headers, on_delivery=on_delivery)
+        records.append(journal.write("send", topic=topic, key=key, priority=priority, delay=delay, asked=time.time()))
+        producer.produce(topic, records[-1], key, partition=partition, headers=headers, on_delivery=on_delivery)
     return records
 
 

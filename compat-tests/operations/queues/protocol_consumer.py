@@ -1,6 +1,6 @@
 """A share consumer that sends its own requests, for what confluent-kafka lacks: renewals, record limits and exact request times.
 
-It does not join the group. It reads all partitions of one leader, and takes a new member ID after any error.
+It does not join a group. It reads one group's partitions of one leader, and takes a new member ID after any error.
 """
 
 import contextlib
@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import batch
 from peer import Closed, Connection
-from workload import ACCEPT, BACKOFF, CONFIRMED, EXTEND, GROUP, LOCK, REJECT, RELEASE, STALE, TOPICS
+from workload import ACCEPT, BACKOFF, CONFIRMED, EXTEND, LOCK, REJECT, RELEASE, STALE, SUBSCRIPTIONS, record_id
 
 GAP = "gap"
 TYPES = {GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, EXTEND: 4}
@@ -43,17 +43,18 @@ def check(code):
 def run(journal, bootstrap, _database_url):
     for number in itertools.count():
         with contextlib.suppress(Retry, Closed, OSError):
-            address, names, partitions = choose_leader(journal.random, bootstrap)
+            group = journal.random.choice(list(SUBSCRIPTIONS))
+            address, names, partitions = choose_leader(journal.random, bootstrap, SUBSCRIPTIONS[group])
             with Connection(address) as connection:
-                Session(journal, connection, f"{journal.name}-{number}", names).work(partitions)
+                Session(journal, connection, group, f"{journal.name}-{number}", names).work(partitions)
         time.sleep(0.1)
 
 
-def choose_leader(random, bootstrap):
+def choose_leader(random, bootstrap, topics):
     """Returns a leader's address, the topic names by ID, and the leader's partitions."""
     host, port = random.choice(bootstrap.split(",")).split(":")
     with Connection((host, int(port))) as connection:
-        metadata = connection.call("Metadata", 12, {"Topics": [{"Name": topic} for topic in TOPICS]})
+        metadata = connection.call("Metadata", 12, {"Topics": [{"Name": topic} for topic in topics]})
     leaders = {(topic["TopicId"], partition["PartitionIndex"]): partition["LeaderId"]
                for topic in metadata["Topics"] for partition in topic["Partitions"]}
     brokers = [broker for broker in metadata["Brokers"] if broker["NodeId"] in leaders.values()]
@@ -65,9 +66,9 @@ def choose_leader(random, bootstrap):
 
 
 class Session:
-    def __init__(self, journal, connection, member, names):
+    def __init__(self, journal, connection, group, member, names):
         self.journal, self.random, self.connection, self.member, self.names = journal, journal.random, connection, member, names
-        self.epoch = 0
+        self.group, self.epoch = group, 0
 
     def work(self, partitions):
         held = self.fetch(dict.fromkeys(partitions, ()))
@@ -96,7 +97,7 @@ class Session:
             batches = [{"FirstOffset": offset, "LastOffset": offset, "AcknowledgeTypes": [TYPES[action]]} for offset, action, _ in entries]
             topics.setdefault(topic, []).append({"PartitionIndex": index, "AcknowledgementBatches": batches})
         response = self.connection.call(api, 2, {
-            "GroupId": GROUP, "MemberId": self.member, "ShareSessionEpoch": self.epoch, **fields,
+            "GroupId": self.group, "MemberId": self.member, "ShareSessionEpoch": self.epoch, **fields,
             "Topics": [{"TopicId": topic, "Partitions": partitions} for topic, partitions in topics.items()]})
         self.epoch += 1
         check(response["ErrorCode"])
@@ -120,7 +121,8 @@ class Session:
         received = time.time()
         for (topic, index), data in partitions.items():
             check(data["ErrorCode"])
-            values = {offset: value.decode() for part in batch.parse(data["Records"] or b"") if not part["attributes"] & CONTROL_BATCH
+            values = {offset: record_id(value.decode(), (self.names[topic], index, offset))
+                      for part in batch.parse(data["Records"] or b"") if not part["attributes"] & CONTROL_BATCH
                       for offset, _, _, value, _ in part["records"]}
             for acquired in data["AcquiredRecords"]:
                 for offset in range(acquired["FirstOffset"], acquired["LastOffset"] + 1):

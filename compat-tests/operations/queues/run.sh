@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Share consumers and SQL workers in one group, while workers, gateways and PostgreSQL are killed with SIGKILL.
+# Share consumers and SQL workers in two groups, while workers, gateways and PostgreSQL are killed with SIGKILL.
 #
 #   run.sh build
 #   run.sh test BINARY      tests the history checker, records and checks a history, and tests examples/workers

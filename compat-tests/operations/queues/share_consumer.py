@@ -3,18 +3,18 @@
 import time
 
 from confluent_kafka import AcknowledgeType, KafkaException, ShareConsumer
-from workload import ACCEPT, BACKOFF, CONFIRMED, GROUP, LOCK, REJECT, RELEASE, TOPICS
+from workload import ACCEPT, BACKOFF, CONFIRMED, GROUP, LOCK, REJECT, RELEASE, SUBSCRIPTIONS, record_id
 
 TYPES = {ACCEPT: AcknowledgeType.ACCEPT, RELEASE: AcknowledgeType.RELEASE, REJECT: AcknowledgeType.REJECT}
 
 
-def run(journal, bootstrap, _database_url):
+def run(journal, bootstrap, _database_url, group=GROUP):
     # The client does not reveal which poll sent a fetch, so this is the only certain time before an acquisition.
     started = time.time()
-    consumer = ShareConsumer({"bootstrap.servers": bootstrap, "group.id": GROUP, "share.acknowledgement.mode": "explicit",
+    consumer = ShareConsumer({"bootstrap.servers": bootstrap, "group.id": group, "share.acknowledgement.mode": "explicit",
                               "max.poll.records": journal.random.choice((5, 50)), "reconnect.backoff.max.ms": 500,
                               "topic.metadata.refresh.interval.ms": 1000, "fetch.wait.max.ms": 100})
-    consumer.subscribe(list(TOPICS))
+    consumer.subscribe(list(SUBSCRIPTIONS[group]))
     while True:
         try:
             if messages := list(consumer.poll(0.5)):
@@ -26,15 +26,17 @@ def run(journal, bootstrap, _database_url):
 
 
 def work(journal, consumer, messages, started):
-    received, deliveries = time.time(), []
+    received, records, deliveries = time.time(), [], []
     for message in messages:
         assert not message.error(), message.error()
-        deliveries.append(journal.write("delivery", record=message.value().decode(), count=message.delivery_count(), asked=started,
-                                        position=[message.topic(), message.partition(), message.offset()], received=received))
+        position = [message.topic(), message.partition(), message.offset()]
+        records.append(record_id(message.value().decode(), position))
+        deliveries.append(journal.write("delivery", record=records[-1], count=message.delivery_count(), asked=started,
+                                        position=position, received=received))
     time.sleep(LOCK * journal.random.uniform(0.9, 1.4) if journal.chance(0.03) else journal.random.uniform(0, 0.1))
     attempts = {}
-    for message, delivery in zip(messages, deliveries):
-        action = journal.choose_action(message.value().decode())
+    for message, record, delivery in zip(messages, records, deliveries):
+        action = journal.choose_action(record)
         attempt = journal.attempt([delivery], action, "confluent-kafka", BACKOFF if action == RELEASE else 0)
         attempts.setdefault((message.topic(), message.partition()), []).append(attempt)
         consumer.acknowledge(message, TYPES[action])

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from database import reconnecting
 from psycopg2 import errors
-from workload import ACCEPT, BACKOFF, CONFIRMED, EXTEND, GROUP, ISOLATION_LEVELS, LOCK, REJECT, RELEASE, ROLLED_BACK, STALE, TOPICS
+from workload import ACCEPT, BACKOFF, CONFIRMED, EXTEND, GROUPS, ISOLATION_LEVELS, LOCK, REJECT, RELEASE, ROLLED_BACK, STALE, record_id
 
 CALLS = {
     ACCEPT: "ack(%(receipts)s)",
@@ -46,11 +46,11 @@ class Round:
         assert self.isolation != "READ COMMITTED", "a serialization failure in READ COMMITTED"
 
     def receive(self, is_committed):
-        topic, asked = self.random.choice(TOPICS), time.time()
+        topic, asked = self.random.choice(list(GROUPS)), time.time()
         self.cursor.execute(f"BEGIN ISOLATION LEVEL {self.isolation}")
         self.cursor.execute("""SELECT receipt, partition, "offset", convert_from(value, 'UTF8'), priority, delivery_count
                                  FROM queue.metadata_queue_receive(%s, %s, %s, make_interval(secs => %s))""",
-                            (GROUP, topic, self.random.choice((1, 3, 10, 50)), LOCK))
+                            (GROUPS[topic], topic, self.random.choice((1, 3, 10, 50)), LOCK))
         rows, received = self.cursor.fetchall(), time.time()
         if is_committed or not rows:
             self.cursor.execute("COMMIT")
@@ -58,7 +58,7 @@ class Round:
             time.sleep(0.02)
         return [Job(self.journal.write("delivery", record=record, position=[topic, partition, offset], priority=priority, count=count,
                                        asked=asked, received=received, lock=LOCK, is_committed=is_committed), record, receipt)
-                for receipt, partition, offset, record, priority, count in rows]
+                for receipt, partition, offset, value, priority, count in rows for record in [record_id(value, (topic, partition, offset))]]
 
     def work_in_one_transaction(self):
         if jobs := self.receive(is_committed=False):
