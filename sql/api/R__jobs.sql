@@ -149,6 +149,18 @@ $$;
 
 REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___enqueue FROM PUBLIC;
 
+-- step: the waiting row of a record that the queue has never delivered
+-- A row of records without a key comes from one scan of at most 2,000 rows.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_untried_row(queue_id bigint, key text, seq bigint)
+RETURNS TABLE (location tid)
+LANGUAGE sql STABLE AS $$
+    SELECT w.ctid FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w
+     WHERE w.key_hash = __SCHEMA__.__PREFIX___kafka_queue_key_hash($2) AND w.queue_id = $1 AND w.seqs @> $3 AND w.is_untried
+    UNION ALL
+    SELECT w.ctid FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w
+     WHERE $2 IS NULL AND w.queue_id = $1 AND w.first_seq BETWEEN $3 - 2000 AND $3 AND w.seqs @> $3 AND w.is_untried
+$$;
+
 -- step: removing a job from its topic
 -- Returns NULL if it does not exist, or if a worker of any group has received it. The row remains as one that holds no record.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_withdraw_record(job_id bigint)
@@ -186,9 +198,8 @@ BEGIN
                 DELETE FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = 0;
             END IF;
             CONTINUE WHEN greatest(reader.cursors[stored.priority + 1], reader.committed) < stored.seq;
-            -- Behind the cursor, only a job that waits for its key has not been received.
-            IF NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w
-                            WHERE w.key_hash = __SCHEMA__.__PREFIX___kafka_queue_key_hash(stored.key) AND w.queue_id = reader.queue_id AND w.seqs @> stored.seq AND w.is_untried) THEN
+            -- Behind the cursor, only a job that was passed over for its key or its priority has not been received.
+            IF NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_untried_row(reader.queue_id, stored.key, stored.seq)) THEN
                 RAISE no_data_found;
             END IF;
             queues := queues || ROW(reader.queue_id, reader.consumer_group, stored.topic_id, stored.partition_id)::__SCHEMA__.__PREFIX___kafka_queue;
@@ -210,7 +221,7 @@ BEGIN
     END;
     FOREACH queue IN ARRAY queues LOOP
         removed := __SCHEMA__.__PREFIX___kafka_queue_remove_waiting(queue, ARRAY(
-            SELECT w.ctid FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.key_hash = __SCHEMA__.__PREFIX___kafka_queue_key_hash(stored.key) AND w.queue_id = queue.id AND w.seqs @> stored.seq), seqs, false);
+            SELECT w.location FROM __SCHEMA__.__PREFIX___kafka_queue_untried_row(queue.id, stored.key, stored.seq) w), seqs, false);
         PERFORM __SCHEMA__.__PREFIX___kafka_queue_unblock(queue.id, removed.key_hashes);
     END LOOP;
     RETURN ROW(job_id, stored.topic_id, NULL::timestamptz, stored.priority, stored.key, stored.payload, nullif(stored.headers - 0, '[]'));

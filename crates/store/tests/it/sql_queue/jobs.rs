@@ -67,6 +67,22 @@ async fn a_duplicate_returns_the_first_id_until_the_key_expires_or_the_job_is_ca
 }
 
 #[tokio::test]
+async fn a_job_without_a_key_can_be_canceled_after_an_urgent_job_has_passed_it() {
+    let database = TestDatabase::new().await;
+    let mut worker = Session::with_backlog(&database, 1, 0).await;
+    worker.configure(r#"{"pgqueue.order": "key"}"#).await;
+    let (first, second) = (enqueue(&mut worker, "'1'").await, enqueue(&mut worker, "'2'").await);
+    enqueue(&mut worker, "'3', priority => 0").await;
+    worker.drain_outbox().await;
+    assert_eq!(values(&worker.receive(1).await), ["3"]);
+    assert_eq!(worker.text(&format!("SELECT q_cancel({first})")).await, "t");
+    let jobs = worker.receive(9).await;
+    assert_eq!(values(&jobs), ["2"]);
+    assert_eq!(worker.settle("snooze($1, '1 hour')", &jobs).await, Ok(1));
+    assert_eq!(worker.text(&format!("SELECT q_cancel({second})")).await, "f");
+}
+
+#[tokio::test]
 async fn a_job_can_be_canceled_or_rescheduled_until_a_worker_receives_it() {
     for setting in ["{}", r#"{"pgqueue.order": "key"}"#] {
         let database = TestDatabase::new().await;
