@@ -122,6 +122,5 @@ $$;
 
 -- step: the view of schedules
 CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___schedules AS
-SELECT s.name, s.cron, s.time_zone, s.topic, s.key, s.value, s.priority, CASE WHEN s.is_tick THEN s.due_at END AS next_run_at, s.last_run_at,
-       s.last_error
+SELECT s.name, s.cron, s.time_zone, s.topic, s.priority, CASE WHEN s.is_tick THEN s.due_at END AS next_run_at, s.last_run_at, s.last_error
   FROM __SCHEMA__.__PREFIX___kafka_schedule s;
