@@ -281,6 +281,25 @@ paths:
       responses:
         "204": { description: The offsets were stored. }
         default: { $ref: "#/components/responses/Error" }
+  /group/configs:
+    parameters: [{ $ref: "#/components/parameters/Name" }]
+    get:
+      operationId: listGroupConfigs
+      summary: Return the group's configuration, including defaults. The group need not exist.
+      responses:
+        "200":
+          description: The configuration, by name.
+          content: { application/json: { schema: { type: array, items: { $ref: "#/components/schemas/Config" } } } }
+        default: { $ref: "#/components/responses/Error" }
+    patch:
+      operationId: alterGroupConfigs
+      summary: Change the named settings atomically. A null value restores the default.
+      requestBody:
+        required: true
+        content: { application/json: { schema: { type: object, additionalProperties: { type: [string, "null"] } } } }
+      responses:
+        "204": { description: The configuration was changed. }
+        default: { $ref: "#/components/responses/Error" }
 
   /queues:
     get:
@@ -308,6 +327,49 @@ paths:
       summary: Count the records of one queue.
       responses:
         "200": { description: The queue., content: { application/json: { schema: { $ref: "#/components/schemas/Queue" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /queue/paused:
+    parameters: *queue
+    put:
+      operationId: setQueuePaused
+      summary: Pause or resume a queue; see docs/sql-configuration.md.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [paused]
+              properties:
+                paused: { type: boolean }
+                all_topics: { type: boolean, description: Pause or resume the whole group. }
+      responses:
+        "204": { description: The queue has the requested state. }
+        default: { $ref: "#/components/responses/Error" }
+  /queue/jobs:
+    parameters: *queue
+    get:
+      operationId: listJobs
+      summary: List a queue's first unfinished jobs in one state, as the SQL function `jobs` does.
+      parameters:
+        - name: state
+          in: query
+          description: "`ready` includes blocked jobs."
+          schema: { enum: [running, ready, delayed, outbox], default: running }
+        - { $ref: "#/components/parameters/Limit" }
+      responses:
+        "200":
+          description: The jobs.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items, contents_hidden]
+                properties:
+                  items: { type: array, items: { $ref: "#/components/schemas/Job" } }
+                  contents_hidden:
+                    type: boolean
+                    description: Keys, values and errors are null because the user is a database role.
         default: { $ref: "#/components/responses/Error" }
   /queue/dead-records:
     parameters: *queue
@@ -350,6 +412,59 @@ paths:
                 type: object
                 required: [requeued, republished, unrecoverable]
                 properties: { requeued: { type: integer }, republished: { type: integer }, unrecoverable: { type: integer } }
+        default: { $ref: "#/components/responses/Error" }
+  /jobs/cancel:
+    post:
+      operationId: cancelJob
+      summary: Remove a job that no worker of any group has received.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [topic, id]
+              properties: { topic: { type: string }, id: { $ref: "#/components/schemas/Int64" } }
+      responses:
+        "204": { description: The job was canceled. The status is 404 if the topic has no such job or it is too late. }
+        default: { $ref: "#/components/responses/Error" }
+  /jobs/reschedule:
+    post:
+      operationId: rescheduleJob
+      summary: Change the run time of a job that no worker of any group has received.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [topic, id]
+              properties:
+                topic: { type: string }
+                id: { $ref: "#/components/schemas/Int64" }
+                run_at: { type: integer, description: Unix milliseconds. The default is now. }
+      responses:
+        "204": { description: The job was moved. The status is 404 if the topic has no such job or it is too late. }
+        default: { $ref: "#/components/responses/Error" }
+  /schedules:
+    get:
+      operationId: listSchedules
+      summary: List the schedules that enqueue jobs in a topic, by name.
+      parameters:
+        - { name: topic, in: query, required: true, schema: { type: string } }
+        - { $ref: "#/components/parameters/Skip" }
+        - { $ref: "#/components/parameters/Limit" }
+      responses:
+        "200":
+          description: One page of schedules.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [total, items]
+                properties:
+                  total: { type: integer }
+                  items: { type: array, items: { $ref: "#/components/schemas/Schedule" } }
         default: { $ref: "#/components/responses/Error" }
 
   /subjects:
@@ -679,7 +794,7 @@ components:
       properties:
         name: { type: string }
         value: { type: string }
-        source: { enum: [topic, broker, default] }
+        source: { enum: [topic, group, broker, default] }
         documentation: { type: string }
     RecordQuery:
       type: object
@@ -832,7 +947,8 @@ components:
         lag_after: { $ref: "#/components/schemas/Int64" }
     Queue:
       type: object
-      required: [group, topic, ready, in_flight, delayed, dead, oldest_seconds, can_redrive]
+      required: [group, topic, ready, in_flight, delayed, dead, outbox, expired, oldest_seconds, paused, can_redrive,
+                 permissions]
       properties:
         group: { type: string }
         topic: { type: string }
@@ -840,8 +956,42 @@ components:
         in_flight: { $ref: "#/components/schemas/Int64" }
         delayed: { $ref: "#/components/schemas/Int64" }
         dead: { $ref: "#/components/schemas/Int64" }
+        outbox: { $ref: "#/components/schemas/Int64" }
+        expired: { $ref: "#/components/schemas/Int64" }
         oldest_seconds: { type: number, description: The age of the oldest ready record; 0 if there is none. }
+        paused: { enum: [topic, group, null], description: Whether the group is paused for this topic or for all. }
         can_redrive: { type: boolean, description: Whether the user's ACLs allow a redrive. }
+        permissions:
+          type: array
+          description: The user's other permissions. `alter_configs` includes pausing.
+          items: { enum: [describe_configs, alter_configs, cancel, reschedule] }
+    Job:
+      type: object
+      required: [id, state, partition, offset, key, value, priority, attempts, run_at, locked_until, last_error]
+      properties:
+        id: { type: [string, "null"], description: Only a job from `enqueue` or a schedule has an ID. }
+        state: { enum: [running, ready, blocked, delayed, outbox] }
+        partition: { type: [integer, "null"] }
+        offset: { type: [string, "null"], description: Null until the job is in the topic. }
+        key: &preview
+          type: [string, "null"]
+          description: The first 200 bytes as UTF-8, followed by "…" if there are more. Null in a compressed batch.
+        value: *preview
+        priority: { type: integer }
+        attempts: { type: integer }
+        run_at: { type: [number, "null"] }
+        locked_until: { type: [number, "null"] }
+        last_error: { type: [string, "null"], description: The first 2000 characters. }
+    Schedule:
+      type: object
+      required: [name, cron, time_zone, next_run_at, last_run_at, last_error]
+      properties:
+        name: { type: string }
+        cron: { type: string }
+        time_zone: { type: string }
+        next_run_at: { type: [number, "null"] }
+        last_run_at: { type: [number, "null"] }
+        last_error: { type: [string, "null"] }
     DeadRecord:
       type: object
       required: [partition, offset, delivery_count, priority, reason, dead_at, dead_letter_topic]

@@ -254,33 +254,11 @@ BEGIN
 END
 $$;
 
--- step: cancel
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___cancel(id bigint)
-RETURNS boolean
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
-AS $$
-DECLARE
-    job CONSTANT __SCHEMA__.__PREFIX___kafka_job := __SCHEMA__.__PREFIX___kafka_withdraw_job(id);
-BEGIN
-    DELETE FROM __SCHEMA__.__PREFIX___kafka_unique_key u WHERE u.job_id = job.id;
-    RETURN job.id IS NOT NULL;
-END
-$$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___cancel FROM PUBLIC;
-
--- step: reschedule
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___reschedule(id bigint, run_at timestamptz)
-RETURNS boolean
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+-- step: canceling or rescheduling a job
+-- Also called by the console. A NULL run_at cancels the job. Returns the ID of its topic, or NULL if the job was not withdrawn.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_move_job(id bigint, run_at timestamptz)
+RETURNS bigint
+LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
 SET plan_cache_mode = force_generic_plan
 SET enable_indexscan = on
@@ -293,12 +271,43 @@ AS $$
 DECLARE
     job __SCHEMA__.__PREFIX___kafka_job;
 BEGIN
+    IF run_at IS NULL THEN
+        job := __SCHEMA__.__PREFIX___kafka_withdraw_job(id);
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_unique_key u WHERE u.job_id = job.id;
+        RETURN job.topic_id;
+    END IF;
     PERFORM __SCHEMA__.__PREFIX___kafka_check_run_at(run_at);
     job := __SCHEMA__.__PREFIX___kafka_withdraw_job(id);
     job.run_at := run_at;
     PERFORM __SCHEMA__.__PREFIX___kafka_place_job(job, (__SCHEMA__.__PREFIX___kafka_topic_defaults() || t.kafka_config)->>'pgqueue.partitioner', t.partition_count) FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = job.topic_id;
     UPDATE __SCHEMA__.__PREFIX___kafka_unique_key u SET expires_at = greatest(job.run_at, clock_timestamp()) + interval '24 hours' WHERE u.job_id = job.id AND u.follows_job;
-    RETURN job.id IS NOT NULL;
+    RETURN job.topic_id;
+END
+$$;
+
+-- step: cancel
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___cancel(id bigint)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN __SCHEMA__.__PREFIX___kafka_move_job(id, NULL) IS NOT NULL;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___cancel FROM PUBLIC;
+
+-- step: reschedule
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___reschedule(id bigint, run_at timestamptz)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    -- NULL would cancel the job.
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_run_at(run_at);
+    RETURN __SCHEMA__.__PREFIX___kafka_move_job(id, run_at) IS NOT NULL;
 END
 $$;
 

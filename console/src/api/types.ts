@@ -8,6 +8,7 @@ export type Finding = Schemas["Finding"];
 export type Group = Schemas["Group"];
 export type GroupSummary = Schemas["GroupSummary"];
 export type Input = Schemas["Input"];
+export type Job = Schemas["Job"];
 export type KafkaRecord = Schemas["Record"];
 export type OffsetChange = Schemas["OffsetChange"];
 export type Overview = Schemas["Overview"];

@@ -41,7 +41,12 @@ const VIEWS: View[] = [
   { name: "stuck group", page: "group", params: { name: "analytics" }, dialogs: ["Reset offsets", "Delete group"] },
   { name: "active group", page: "group", params: { name: "shipping" } },
   { name: "queues", page: "queues" },
-  { name: "queue", page: "queue", params: { group: "mailers", topic: "emails" }, dialogs: ["Redrive"] },
+  {
+    name: "queue",
+    page: "queue",
+    params: { group: "mailers", topic: "emails" },
+    dialogs: ["Redrive", "Pause", "Edit settings"],
+  },
   { name: "schemas", page: "schemas" },
   { name: "schema", page: "schema", params: { name: "invoices-value" } },
   { name: "schema diff", page: "schema", params: { name: "invoices-value", version: "2", compare: "1" } },

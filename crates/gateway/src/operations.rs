@@ -12,6 +12,7 @@ pub(crate) mod decode;
 pub mod diagnostics;
 pub(crate) mod group_details;
 pub(crate) mod groups;
+pub(crate) mod jobs;
 mod listing;
 pub(crate) mod offsets;
 mod partitioner;

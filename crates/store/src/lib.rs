@@ -57,9 +57,9 @@ pub use log::{
 pub use offset::{Offset, Seq};
 pub use partition::PartitionKey;
 pub use queue::{
-    AcknowledgeError, AcknowledgeType, Acknowledgements, AcquireRequest, AcquiredRun, DeadRecord, Exchanged,
-    PendingDeadLetters, QueueDepth, QueueSweeper, QueueUpkeep, Queues, Redrive, RedriveRequest, Redriven, ShareMember,
-    SharePosition, StartOffset, WakeUps,
+    AcknowledgeError, AcknowledgeType, Acknowledgements, AcquireRequest, AcquiredRun, DeadRecord, Exchanged, Job,
+    JobChange, JobState, ListedSchedule, PendingDeadLetters, QueueDepth, QueueSweeper, QueueUpkeep, Queues, Redrive,
+    RedriveRequest, Redriven, ShareMember, SharePosition, StartOffset, WakeUps,
 };
 pub use record::{MAX_PRIORITY, PayloadCompression, STORAGE_FORMAT, Schedule, Scheduling, StorageFormat, unique_key};
 pub use recovery::Recovery;

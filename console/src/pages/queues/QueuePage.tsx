@@ -4,14 +4,19 @@ import { useDenial } from "../../api/session";
 import type { Queue } from "../../api/types";
 import { formatCount, formatDuration, formatTime, NONE } from "../../lib/format";
 import { recordHref } from "../../lib/router";
-import { shorten, visibleLines } from "../../lib/text";
 import { DialogButton } from "../../ui/Dialog";
 import { Link } from "../../ui/Link";
 import { NameLink } from "../../ui/Name";
+import { Notice } from "../../ui/Notice";
 import { Page, Section, Stats } from "../../ui/Page";
 import { PagedTable } from "../../ui/PagedTable";
 import { Empty, Loaded } from "../../ui/states";
+import { GroupSettings } from "./GroupSettings";
+import { Jobs } from "./Jobs";
+import { PauseButton } from "./PauseButton";
+import { Reason } from "./Reason";
 import { RedriveDialog } from "./RedriveDialog";
+import { Schedules } from "./Schedules";
 
 export function QueuePage({ group, topic }: { group: string; topic: string }) {
   const query = useApiQuery(["queue", group, topic], () =>
@@ -23,7 +28,12 @@ export function QueuePage({ group, topic }: { group: string; topic: string }) {
     </>
   );
   return (
-    <Page title={group} parent={{ page: "queues", label: "Queues" }} description={description}>
+    <Page
+      title={group}
+      parent={{ page: "queues", label: "Queues" }}
+      description={description}
+      actions={query.data && <PauseButton queue={query.data} />}
+    >
       <Loaded query={query}>{(queue) => <QueueDetail queue={queue} />}</Loaded>
     </Page>
   );
@@ -42,18 +52,29 @@ function QueueDetail({ queue }: { queue: Queue }) {
   );
   return (
     <>
+      {queue.paused && (
+        <Notice tone="warning">
+          The group is paused for {queue.paused === "group" ? "all topics" : "this topic"}, so its workers receive no
+          jobs.
+        </Notice>
+      )}
       <Stats
         items={{
           Ready: formatCount(queue.ready),
           "In flight": formatCount(queue.in_flight),
           Delayed: formatCount(queue.delayed),
+          Outbox: formatCount(queue.outbox),
           Dead: formatCount(queue.dead),
+          Expired: formatCount(queue.expired),
           "Oldest ready": queue.ready === "0" ? NONE : formatDuration(queue.oldest_seconds),
         }}
       />
+      <Jobs queue={queue} />
       <Section title="Dead records" aside={redrive}>
         <DeadRecords group={queue.group} topic={queue.topic} />
       </Section>
+      <Schedules topic={queue.topic} />
+      {queue.permissions.includes("describe_configs") && <GroupSettings queue={queue} />}
     </>
   );
 }
@@ -91,17 +112,5 @@ function DeadRecords({ group, topic }: { group: string; topic: string }) {
         },
       ]}
     />
-  );
-}
-
-/** A reason can be a whole stack trace. */
-function Reason({ text }: { text: string }) {
-  const summary = shorten(text.split("\n", 1)[0] ?? "", 120);
-  if (summary === text) return visibleLines(text);
-  return (
-    <details>
-      <summary>{visibleLines(summary) || "Details"}</summary>
-      <pre className="code">{visibleLines(text)}</pre>
-    </details>
   );
 }

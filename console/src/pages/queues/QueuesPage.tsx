@@ -29,7 +29,14 @@ export function QueuesPage() {
               </Link>
             ),
           },
-          { header: "Topic", cell: (queue) => <Name>{queue.topic}</Name> },
+          {
+            header: "Topic",
+            cell: (queue) => (
+              <>
+                <Name>{queue.topic}</Name> {queue.paused && <Badge tone="warning">Paused</Badge>}
+              </>
+            ),
+          },
           { header: "Ready", kind: "number", cell: (queue) => formatCount(queue.ready) },
           { header: "In flight", kind: "number", cell: (queue) => formatCount(queue.in_flight) },
           { header: "Delayed", kind: "number", cell: (queue) => formatCount(queue.delayed) },

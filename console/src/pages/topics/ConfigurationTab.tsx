@@ -12,7 +12,12 @@ import { Table, type Column } from "../../ui/Table";
 import { EditConfigDialog, ResetConfigDialog } from "./ConfigDialogs";
 import { explainValue } from "./configs";
 
-const SOURCES: Record<Config["source"], string> = { topic: "Topic", broker: "Broker", default: "Default" };
+const SOURCES: Record<Config["source"], string> = {
+  topic: "Topic",
+  group: "Group",
+  broker: "Broker",
+  default: "Default",
+};
 
 export function ConfigurationTab({ topic }: { topic: Topic }) {
   const { name } = topic.summary;

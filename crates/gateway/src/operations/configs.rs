@@ -9,7 +9,7 @@ use wire::{ErrorCode, TopicName};
 use super::{advertised, caller::Caller};
 use crate::{
     acl::{Client, Operation, Resource},
-    config_resource::{BrokerConfigs, Changes, Entry, Kind, group, topic_entries},
+    config_resource::{BrokerConfigs, Changes, Entry, Kind, group, group_entries, topic_entries},
     error::Refusal,
 };
 
@@ -27,6 +27,13 @@ pub(crate) async fn describe_topic(caller: Caller<'_>, name: &str) -> Result<Vec
     let topic = caller.topic(Operation::DescribeConfigs, name).await?;
     let brokers = BrokerConfigs::read(&caller.shared.store.catalog, &caller.shared.config).await?;
     Ok(topic_entries(&topic.configs, &brokers))
+}
+
+/// A group's configuration, including defaults. Needs DESCRIBE_CONFIGS on the group.
+pub(crate) async fn describe_group(caller: Caller<'_>, name: &str) -> Result<Vec<Entry>, Refusal> {
+    caller.require(Operation::DescribeConfigs, Resource::Group(name))?;
+    let own = caller.shared.store.catalog.configs(&[ConfigResource::Group(name)]).await?.pop().unwrap_or_default();
+    Ok(group_entries(&own, &caller.shared.config))
 }
 
 /// One answer for each, in their order. What is named twice is not changed at all.

@@ -1,6 +1,9 @@
-//! Counts the records of queues, and lists and redrives their dead records.
+//! Describes and pauses queues, and lists and redrives their dead records.
 
-use store::{DeadRecord, QueueDepth, RedriveRequest, Redriven};
+use std::sync::Arc;
+
+use serde::Serialize;
+use store::{ConfigResource, DeadRecord, QueueDepth, RedriveRequest, Redriven, Topic};
 use wire::ErrorCode;
 
 use super::{
@@ -9,11 +12,38 @@ use super::{
 };
 use crate::{
     acl::{Operation, Resource},
+    config_resource::{self, group::PAUSED_TOPICS},
     error::Refusal,
 };
 
+#[derive(Debug)]
+pub(crate) struct Queue {
+    pub(crate) depth: QueueDepth,
+    pub(crate) pause: Option<Pause>,
+}
+
+/// Whether a queue's group is paused for its topic or for all topics.
+#[derive(Debug, Clone, Copy, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Pause {
+    Topic,
+    Group,
+}
+
+async fn with_pauses(caller: Caller<'_>, depths: Vec<QueueDepth>) -> Result<Vec<Queue>, Refusal> {
+    let groups = Vec::from_iter(depths.iter().map(|depth| ConfigResource::Group(&depth.group)));
+    let configs = caller.shared.store.catalog.configs(&groups).await?;
+    let queues = depths.into_iter().zip(configs).map(|(depth, configs)| {
+        let paused = configs.get(PAUSED_TOPICS).map_or("", String::as_str);
+        let has = |name: &str| config_resource::list(paused).any(|item| item == name);
+        let pause = if has("*") { Some(Pause::Group) } else { has(&depth.topic).then_some(Pause::Topic) };
+        Queue { depth, pause }
+    });
+    Ok(queues.collect())
+}
+
 /// The queues whose group and topic the caller may describe, by group and topic.
-pub(crate) async fn list(caller: Caller<'_>, request: &ListRequest) -> Result<Listing<QueueDepth>, Refusal> {
+pub(crate) async fn list(caller: Caller<'_>, request: &ListRequest) -> Result<Listing<Queue>, Refusal> {
     let groups = caller.shared.store.groups.directory(None).await?;
     let all =
         groups.iter().flat_map(|group| group.queue_topics.iter().map(|topic| (group.name.as_str(), topic.as_str())));
@@ -27,15 +57,41 @@ pub(crate) async fn list(caller: Caller<'_>, request: &ListRequest) -> Result<Li
     let depths = caller.shared.store.queues.depths(&names).await?;
     let find =
         |(group, topic): &(&str, &str)| depths.iter().find(|one| one.group == *group && one.topic == *topic).cloned();
-    Ok(Listing { total, items: page.iter().filter_map(find).collect() })
+    Ok(Listing { total, items: with_pauses(caller, page.iter().filter_map(find).collect()).await? })
 }
 
 /// Needs DESCRIBE on the group and the topic.
-pub(crate) async fn describe(caller: Caller<'_>, group: &str, topic: &str) -> Result<QueueDepth, Refusal> {
+pub(crate) async fn describe(caller: Caller<'_>, group: &str, topic: &str) -> Result<Queue, Refusal> {
     caller.require(Operation::Describe, Resource::Group(group))?;
     caller.topic(Operation::Describe, topic).await?;
-    let depths = caller.shared.store.queues.depths(&[group]).await?;
-    depths.into_iter().find(|depth| depth.topic == topic).ok_or_else(|| no_queue(group, topic))
+    let mut depths = caller.shared.store.queues.depths(&[group]).await?;
+    depths.retain(|depth| depth.topic == topic);
+    with_pauses(caller, depths).await?.pop().ok_or_else(|| no_queue(group, topic))
+}
+
+/// Needs ALTER_CONFIGS on the group and DESCRIBE on the topic.
+pub(crate) async fn set_paused(
+    caller: Caller<'_>,
+    group: &str,
+    topic: &str,
+    is_paused: bool,
+    all_topics: bool,
+) -> Result<(), Refusal> {
+    caller.require(Operation::AlterConfigs, Resource::Group(group))?;
+    caller.topic(Operation::Describe, topic).await?;
+    Ok(caller.shared.store.queues.set_paused(group, (!all_topics).then_some(topic), is_paused).await?)
+}
+
+/// The topic of an existing queue. Needs DESCRIBE on the group and READ on the topic.
+pub(super) async fn readable_topic(caller: Caller<'_>, group: &str, topic: &str) -> Result<Arc<Topic>, Refusal> {
+    caller.require(Operation::Describe, Resource::Group(group))?;
+    let topic = caller.topic(Operation::Read, topic).await?;
+    let entry = caller.shared.store.groups.directory(Some(group)).await?.pop();
+    // `queue_topics` lacks a queue that has not delivered a record yet, such as one whose jobs are all delayed.
+    if !entry.is_some_and(|entry| entry.uses_functions && entry.topics.contains(&topic.name)) {
+        return Err(no_queue(group, &topic.name));
+    }
+    Ok(topic)
 }
 
 /// Needs DESCRIBE on the group and READ on the topic, because a reason can quote its record.
@@ -45,12 +101,7 @@ pub(crate) async fn dead_records(
     topic: &str,
     request: &ListRequest,
 ) -> Result<Listing<DeadRecord>, Refusal> {
-    caller.require(Operation::Describe, Resource::Group(group))?;
-    let topic = caller.topic(Operation::Read, topic).await?;
-    let entry = caller.shared.store.groups.directory(Some(group)).await?.pop();
-    if !entry.is_some_and(|entry| entry.queue_topics.contains(&topic.name)) {
-        return Err(no_queue(group, &topic.name));
-    }
+    let topic = readable_topic(caller, group, topic).await?;
     let (total, mut items) =
         caller.shared.store.queues.dead_records(group, topic.id, request.skip, request.limit).await?;
     for record in &mut items {

@@ -2,6 +2,7 @@
 
 mod access;
 mod groups;
+pub(crate) mod jobs;
 mod records;
 
 use std::{net::SocketAddr, time::Duration};

@@ -5,9 +5,12 @@ mod dead_letters;
 mod dead_records;
 mod depths;
 mod handle;
+mod jobs;
 mod offsets;
+mod pauses;
 mod readiness;
 mod redrive;
+mod schedule_list;
 mod schedules;
 mod share;
 mod sweep;
@@ -18,8 +21,10 @@ pub use dead_letters::PendingDeadLetters;
 pub use dead_records::DeadRecord;
 pub use depths::QueueDepth;
 pub use handle::Queues;
+pub use jobs::{Job, JobChange, JobState};
 pub use offsets::StartOffset;
 pub use redrive::{Redrive, RedriveRequest, Redriven};
+pub use schedule_list::ListedSchedule;
 pub use share::{
     AcknowledgeError, AcknowledgeType, Acknowledgements, AcquireRequest, AcquiredRun, Exchanged, ShareMember,
     SharePosition,

@@ -1,6 +1,8 @@
 //! The API's routes. Each handler converts a request to an operation, and its result to JSON.
 
+mod configs;
 mod groups;
+mod jobs;
 mod overview;
 mod queues;
 mod records;
@@ -33,13 +35,16 @@ pub(super) fn router(console: &Arc<Console>) -> Router<Arc<Console>> {
         .route("/findings", on(Method::GET, overview::findings))
         .route("/topics", on(Method::GET, topics::list))
         .route("/topic", on(Method::GET, topics::describe))
-        .route("/topic/configs", on(Method::GET, topics::configs))
+        .route("/topic/configs", on(Method::GET, configs::of_topic))
         .route("/groups", on(Method::GET, groups::list))
         .route("/group", on(Method::GET, groups::describe))
+        .route("/group/configs", on(Method::GET, configs::of_group))
         .route("/group/offsets/preview", on(Method::POST, groups::preview_reset))
         .route("/queues", on(Method::GET, queues::list))
         .route("/queue", on(Method::GET, queues::describe))
+        .route("/queue/jobs", on(Method::GET, jobs::list))
         .route("/queue/dead-records", on(Method::GET, queues::dead_records))
+        .route("/schedules", on(Method::GET, jobs::schedules))
         .route("/subjects", on(Method::GET, schemas::list))
         .route("/subject", on(Method::GET, schemas::describe))
         .route("/subject/version", on(Method::GET, schemas::version))
@@ -54,12 +59,16 @@ pub(super) fn router(console: &Arc<Console>) -> Router<Arc<Console>> {
         .route("/topics", on(Method::POST, topics::create))
         .route("/topic", on(Method::DELETE, topics::delete))
         .route("/topic/partitions", on(Method::PUT, topics::add_partitions))
-        .route("/topic/configs", on(Method::PATCH, topics::alter_configs))
+        .route("/topic/configs", on(Method::PATCH, configs::alter_topic))
         .route("/records", on(Method::POST, records::produce))
         .route("/records/resend", on(Method::POST, records::resend))
         .route("/group", on(Method::DELETE, groups::delete))
         .route("/group/offsets", on(Method::PUT, groups::reset))
+        .route("/group/configs", on(Method::PATCH, configs::alter_group))
+        .route("/queue/paused", on(Method::PUT, queues::set_paused))
         .route("/queue/redrive", on(Method::POST, queues::redrive))
+        .route("/jobs/cancel", on(Method::POST, jobs::cancel))
+        .route("/jobs/reschedule", on(Method::POST, jobs::reschedule))
         .route("/transactions/abort", on(Method::POST, transactions::abort))
         .route("/user", on(Method::PUT, security::set_user))
         .route("/user", on(Method::DELETE, security::delete_user))

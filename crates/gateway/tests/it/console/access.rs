@@ -147,6 +147,8 @@ async fn a_user_without_acls_can_do_and_see_nothing() {
             "POST /group/offsets/preview" => json!({"topic": "t", "to": "latest"}),
             "PUT /group/offsets" => json!({"topic": "t", "offsets": []}),
             "POST /transactions/abort" => json!({"transactional_id": "t", "producer_id": "1", "producer_epoch": 0}),
+            "PUT /queue/paused" => json!({"paused": true}),
+            "POST /jobs/cancel" | "POST /jobs/reschedule" => json!({"topic": "t", "id": "1"}),
             "PUT /user" => json!({"password": "p"}),
             "POST /acls" | "POST /acls/delete" => acl.clone(),
             _ => json!({}),
@@ -199,6 +201,18 @@ async fn row_security_applies_to_a_database_role() {
     let hidden = json!({"topic": "t", "partition": 0, "offset": "1"});
     assert_eq!(zero.outcome("POST /records/resend", &hidden), "404 RESOURCE_NOT_FOUND");
     assert_eq!(zero.send("PUT /user?name=u", &json!({"password": "p"})).status, 403);
+
+    let nack = "SELECT queue.metadata_queue_nack(receipt, reason => 'quotes 1a') FROM queue.metadata_queue_receive('g', 't', 2)";
+    run(&mut admin, nack).await;
+    let jobs = zero.get("/queue/jobs?group=g&topic=t&state=ready");
+    let job = &jobs["items"][1];
+    assert_eq!(
+        json!([jobs["contents_hidden"], job["attempts"], job["key"], job["value"], job["last_error"]]),
+        json!([true, 1, null, null, null])
+    );
+    for line in ["POST /jobs/cancel", "POST /jobs/reschedule"] {
+        assert_eq!(zero.outcome(line, &json!({"topic": "t", "id": "1"})), "403 TOPIC_AUTHORIZATION_FAILED");
+    }
 
     let reject =
         "SELECT queue.metadata_queue_reject(receipt, 'quotes 1a') FROM queue.metadata_queue_receive('g', 't', 2)";

@@ -1,4 +1,4 @@
-//! Topics and their configuration.
+//! Topics and their partitions.
 
 use std::collections::BTreeMap;
 
@@ -10,14 +10,12 @@ use wire::ErrorCode;
 
 use crate::{
     acl::{Operation, Resource},
-    config_resource::{self, Change, Changes, Kind, Source},
     http::console::{
         access::User,
         error::Result,
         extract::{Body, List, Named, Params, Reply, page_json},
     },
     operations::{
-        configs::{self, Alteration},
         topic_creation::{self, TopicSpec},
         topic_details::{self, SizedTopic},
         topics::{self, PartitionIncrease},
@@ -116,34 +114,5 @@ pub(super) async fn add_partitions(
     user.audit(format!("topic {name} to {count} partitions"));
     let increase = PartitionIncrease { topic: &name, count, assignments: None };
     topics::add_partitions(user.caller(), &[increase], false).await?.into_iter().try_for_each(|added| added)?;
-    Ok(StatusCode::NO_CONTENT)
-}
-
-pub(super) async fn configs(Extension(user): Extension<User>, Params(Named { name }): Params<Named>) -> Reply {
-    let entries = configs::describe_topic(user.caller(), &name).await?.into_iter().map(|entry| {
-        let source = match entry.source {
-            Source::Topic => "topic",
-            Source::Default => "default",
-            _ => "broker",
-        };
-        json!({"name": entry.name, "value": entry.value, "source": source, "documentation": entry.documentation})
-    });
-    Ok(Json(entries.collect()))
-}
-
-pub(super) async fn alter_configs(
-    Extension(user): Extension<User>,
-    Params(Named { name }): Params<Named>,
-    Body(values): Body<BTreeMap<String, Option<String>>>,
-) -> Result<StatusCode> {
-    user.audit(format!("topic {name} with {}", json!(values)));
-    let changes = values.iter().map(|(name, value)| {
-        let operation =
-            if value.is_some() { config_resource::Operation::Set } else { config_resource::Operation::Delete };
-        Change { name, operation: Some(operation), value: value.as_deref() }
-    });
-    let alteration =
-        Alteration { resource_type: Kind::TOPIC, resource_name: &name, changes: Changes::new(changes, false) };
-    configs::alter(user.caller(), vec![alteration], false).await.into_iter().try_for_each(|altered| altered)?;
     Ok(StatusCode::NO_CONTENT)
 }
