@@ -354,6 +354,7 @@ CREATE TABLE queue.metadata_queue_kafka_queue_layout (
     created_at timestamptz NOT NULL,
     end_seqs bigint[] NOT NULL,
     times timestamptz[] NOT NULL,
+    upper_times timestamptz[] NOT NULL,
     last_seqs bigint[],
     backdated_rows bigint NOT NULL,
     PRIMARY KEY (topic_id, partition_id),
@@ -417,6 +418,7 @@ CREATE TABLE queue.metadata_queue_kafka_queue_waiting (
     is_estimate boolean NOT NULL DEFAULT false,
     is_timed_out boolean NOT NULL DEFAULT false,
     last_error text,
+    is_untried boolean NOT NULL DEFAULT false,
     PRIMARY KEY (queue_id, first_seq)
 ) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
 CREATE INDEX metadata_queue_kafka_queue_waiting_due ON queue.metadata_queue_kafka_queue_waiting (queue_id, priority, due_at, first_seq);

@@ -52,6 +52,7 @@ BEGIN
     DECLARE
         target record;
         state  record;
+        log    record;
     BEGIN
         EXIT fast_path WHEN (current_setting('transaction_isolation') = 'read committed' AND max_records > 0
             AND visibility_timeout > '0' AND visibility_timeout <= '100 years') IS NOT TRUE;
@@ -63,9 +64,34 @@ BEGIN
             PERFORM __SCHEMA__.__PREFIX___kafka_authorize(consumer_group, topic);
         END IF;
         "partition" := __SCHEMA__.__PREFIX___kafka_queue_free_partition(consumer_group, target.id, target.partition_count, NULL);
-        state := __SCHEMA__.__PREFIX___kafka_queue_fast_state(consumer_group, target.id, target.partition_count, target.has_hidden_rows, "partition");
+        state := __SCHEMA__.__PREFIX___kafka_queue_fast_state(consumer_group, target.id, target.partition_count, target.has_hidden_rows, "partition", true);
         EXIT fast_path WHEN state.queue_id IS NULL;
-        IF max_records = 1 THEN
+        IF state.band_times IS NOT NULL THEN
+            RETURN QUERY
+            SELECT r.receipt, "partition", r.seq - 1, r.key, r.value, r.headers, r.priority, 1
+              FROM __SCHEMA__.__PREFIX___kafka_queue_fast_priorities($1, target.id, "partition", state.location,
+                       ROW(state.queue_id, NULL, state.version, state.last_delivery, NULL, NULL, NULL, NULL, state.cursors, state.deliveries, state.band_times), $3, $4) r;
+            EXIT fast_path WHEN NOT FOUND;
+            RETURN;
+        ELSIF state.is_ordered THEN
+            -- The general path, which fetches the remaining records, would take these back.
+            EXIT fast_path WHEN visibility_timeout < '1 second';
+            log := __SCHEMA__.__PREFIX___kafka_queue_log(target.id, "partition", true);
+            FOR delivery IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_take($1, log.layout, NULL, log.end_seq, $3, 9223372036854775807, $4, NULL, NULL, true, false, true, true,
+                                                            __SCHEMA__.__PREFIX___kafka_queue_deadline(), false) LOOP
+                IF delivery.records > 0 THEN
+                    RETURN QUERY
+                    SELECT delivery.receipt_prefix || r.seq, "partition", r.seq - 1, r.key, r.value, r.headers, delivery.priority, delivery.delivery_count
+                      FROM __SCHEMA__.__PREFIX___kafka_queue_records_between(target.id, "partition", delivery.seqs, delivery.since, delivery.until) r;
+                    received := received + delivery.records;
+                END IF;
+                IF delivery.is_final OR received = max_records THEN
+                    RETURN;
+                END IF;
+            END LOOP;
+            max_records := max_records - received;
+            EXIT fast_path;
+        ELSIF max_records = 1 THEN
             SELECT r.seq - 1, r.key, r.value, r.headers, 5, 1 INTO "offset", key, value, headers, priority, delivery_count
               FROM __SCHEMA__.__PREFIX___kafka_queue_plain_records(target.id, "partition", state.after_seq, 1) r WHERE r.is_plain;
             EXIT fast_path WHEN NOT FOUND;
@@ -152,6 +178,22 @@ BEGIN
 END
 $$;
 
+-- step: accepting any receipts
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_accept(receipt anycompatible)
+RETURNS int
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    parsed  record;
+    records int := 0;
+BEGIN
+    FOR parsed IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt) LOOP
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_settle(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs);
+        records := records + __SCHEMA__.__PREFIX___kafka_queue_size(parsed.seqs);
+    END LOOP;
+    RETURN records;
+END
+$$;
+
 -- step: ack
 -- anycompatible accepts text and text[] in one function, so that GRANT needs no argument list.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___ack(receipt anycompatible)
@@ -171,45 +213,46 @@ DECLARE
     prefix   text;
     queue    bigint;
     delivery bigint;
-    first    bigint;
-    parsed   record;
-    records  int;
+    deleted  int;
+    done     int := 0;
 BEGIN
     IF pg_typeof(receipt) = 'text[]'::regtype THEN
         receipts := receipt;
     ELSIF pg_typeof(receipt) = 'text'::regtype THEN
         receipts := ARRAY[receipt::text];
     END IF;
-    -- The receipts of a whole delivery, in order, need no parsing.
-    <<fast_path>>
-    BEGIN
-        EXIT fast_path WHEN (current_setting('transaction_isolation') = 'read committed'
-            AND receipts[1] COLLATE "C" ~ '^[0-9]{1,18}[.][0-9]{1,18}[.][0-9.]+:[0-9]{1,18}$') IS NOT TRUE;
-        prefix := split_part(receipts[1], ':', 1) || ':';
+    -- The receipts of whole deliveries, in order, need no parsing.
+    WHILE current_setting('transaction_isolation') = 'read committed' AND array_ndims(receipts) = 1
+        AND receipts[done + 1] COLLATE "C" ~ '^[0-9]{1,18}[.][0-9]{1,18}[.][0-9.]+:[0-9]{1,18}$' AND array_lower(receipts, 1) = 1 LOOP
+        prefix := split_part(receipts[done + 1], ':', 1) || ':';
         queue := split_part(prefix, '.', 1)::bigint;
         delivery := split_part(prefix, '.', 2)::bigint;
-        first := split_part(receipts[1], ':', 2)::bigint;
-        records := cardinality(receipts);
-        IF records > 1 THEN
-            EXIT fast_path WHEN receipts COLLATE "C" <> ARRAY(SELECT prefix || generate_series(first, first + records - 1));
+        IF cardinality(receipts) = 1 THEN
+            DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_delivery d
+             WHERE d.queue_id = queue AND d.id = delivery AND d.records = 1 AND lower(d.seqs) = split_part(receipts[1], ':', 2)::bigint RETURNING 1 INTO deleted;
+        ELSE
+            DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_delivery d
+             WHERE d.queue_id = queue AND d.id = delivery AND CASE WHEN done + d.records <= cardinality(receipts) THEN
+                   receipts[done + 1:done + d.records] COLLATE "C" = ARRAY(SELECT prefix || s.seq FROM __SCHEMA__.__PREFIX___kafka_queue_seqs(d.seqs) s) END
+            RETURNING d.records INTO deleted;
         END IF;
-        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_delivery d
-         WHERE d.queue_id = queue AND d.id = delivery AND d.seqs = int8multirange(int8range(first, first + cardinality(receipts)));
-        EXIT fast_path WHEN NOT FOUND;
+        EXIT WHEN NOT FOUND;
         PERFORM FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r WHERE r.queue_id = queue AND r.delivery_id = delivery
         UNION ALL SELECT FROM __SCHEMA__.__PREFIX___kafka_role_restriction;
         IF FOUND THEN
             PERFORM __SCHEMA__.__PREFIX___kafka_authorize_queue(queue);
             PERFORM __SCHEMA__.__PREFIX___kafka_queue_delete_receipts(queue, delivery);
         END IF;
-        RETURN records;
-    END;
-    records := 0;
-    FOR parsed IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt) LOOP
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_settle(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs);
-        records := records + __SCHEMA__.__PREFIX___kafka_queue_size(parsed.seqs);
+        done := done + deleted;
+        IF done = cardinality(receipts) THEN
+            RETURN done;
+        END IF;
     END LOOP;
-    RETURN records;
+    IF done = 0 THEN
+        RETURN __SCHEMA__.__PREFIX___kafka_queue_accept(receipt);
+    END IF;
+    -- A receipt that is repeated counts once.
+    RETURN done + __SCHEMA__.__PREFIX___kafka_queue_accept(ARRAY(SELECT unnest(receipts[done + 1:]) EXCEPT SELECT unnest(receipts[:done])));
 END
 $$;
 

@@ -47,7 +47,7 @@ $$;
 
 -- step: dividing a record limit among the bands
 -- Weighted fair queuing: each record goes to the active band that would finish it first, and costs that band 1 / weight of
--- virtual time. All but the last 100 records are divided in proportion instead, which keeps the loop short.
+-- virtual time. The records that certainly finish by the average final time are assigned first, which keeps the loop short.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_quotas(records int, weights float8[], times float8[], is_active boolean[])
 RETURNS int[]
 LANGUAGE plpgsql IMMUTABLE AS $$
@@ -56,15 +56,19 @@ DECLARE
     total     float8 := 0;
     remaining int := records;
     best      int;
+    work      float8 := records;
 BEGIN
-    FOR band IN 1 .. cardinality(weights) LOOP
-        total := total + weights[band] * is_active[band]::int;
-    END LOOP;
-    FOR band IN 1 .. cardinality(weights) LOOP
-        CONTINUE WHEN NOT is_active[band];
-        quotas[band] := CASE WHEN weights[band] = total THEN records ELSE floor(greatest(records - 100, 0) * (weights[band] / total)) END;
-        remaining := remaining - quotas[band];
-    END LOOP;
+    IF records > 1 THEN
+        FOR band IN 1 .. cardinality(weights) LOOP
+            total := total + weights[band] * is_active[band]::int;
+            work := work + weights[band] * is_active[band]::int * times[band];
+        END LOOP;
+        FOR band IN 1 .. cardinality(weights) LOOP
+            CONTINUE WHEN NOT is_active[band];
+            quotas[band] := least(remaining, greatest(floor((work / total - times[band]) * weights[band] - 1e-6), 0));
+            remaining := remaining - quotas[band];
+        END LOOP;
+    END IF;
     FOR i IN 1 .. remaining LOOP
         best := NULL;
         FOR band IN 1 .. cardinality(weights) LOOP

@@ -30,43 +30,53 @@ END
 $$;
 
 -- step: reading a queue for the fast path
--- queue_id is NULL if the general path is needed. has_hidden_rows is whether the topic has batch rows or aborted records.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_fast_state(grp text, topic bigint, partition_count int, has_hidden_rows boolean, partition int,
+-- queue_id is NULL if the general path is needed. has_hidden_rows is whether the topic has batch rows or aborted records. Only a SQL
+-- worker gets a queue that is_ordered by key, or that has band_times because other priorities have a backlog.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_fast_state(grp text, topic bigint, partition_count int, has_hidden_rows boolean, partition int, is_worker boolean,
     OUT queue_id bigint, OUT location tid, OUT version bigint, OUT after_seq bigint, OUT last_delivery bigint, OUT deliveries bigint[],
-    OUT locked_records int)
+    OUT locked_records int, OUT cursors bigint[], OUT band_times float8[], OUT is_ordered boolean)
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
     listed      bigint[];
+    settings    jsonb;
     delivery_id bigint;
     until       timestamptz;
     records     int;
 BEGIN
-    SELECT q.id, s.ctid, s.version, s.last_delivery, s.deliveries, s.cursors[6]
-      INTO queue_id, location, version, last_delivery, listed, after_seq
+    SELECT q.id, s.ctid, s.version, s.last_delivery, s.deliveries, s.cursors[6], s.cursors, s.band_times,
+           (SELECT w.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = q.id AND w.priority = 5::smallint ORDER BY w.due_at LIMIT 1),
+           (SELECT c.configs FROM __SCHEMA__.__PREFIX___kafka_config c WHERE c.resource_type = 'group' AND c.resource_name = grp)
+      INTO queue_id, location, version, last_delivery, listed, after_seq, cursors, band_times, until, settings
       FROM __SCHEMA__.__PREFIX___kafka_queue q, LATERAL (
-           SELECT s.ctid, s.version, s.last_delivery, s.deliveries, s.cursors,
-                  NOT s.is_handed_over AND s.band_times IS NULL AND s.published_at > clock_timestamp() - interval '1 second' AS is_recent
+           SELECT s.ctid, s.version, s.last_delivery, s.deliveries, s.cursors, s.band_times,
+                  NOT s.is_handed_over AND s.published_at > clock_timestamp() - interval '1 second' AS is_recent
              FROM __SCHEMA__.__PREFIX___kafka_queue_state s WHERE s.queue_id = q.id ORDER BY s.generation DESC LIMIT 1) s
      WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = partition AND s.is_recent
-       AND s.cursors[6] + 1 < (SELECT k.log_start_seq FROM __SCHEMA__.__PREFIX___kafka_partition k WHERE k.topic_id = topic AND k.partition_id = partition) IS NOT TRUE
-       AND (SELECT w.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = q.id AND w.priority = 5::smallint ORDER BY w.due_at LIMIT 1) <= clock_timestamp() IS NOT TRUE
-       AND (SELECT c.configs ?| '{pgqueue.order,pgqueue.paused.topics,pgqueue.max.in.flight}' FROM __SCHEMA__.__PREFIX___kafka_config c
-             WHERE c.resource_type = 'group' AND c.resource_name = grp) IS NOT TRUE;
-    IF NOT FOUND OR cardinality(listed) >= 64 THEN
+       AND (SELECT k.log_start_seq - 1 FROM __SCHEMA__.__PREFIX___kafka_partition k WHERE k.topic_id = topic AND k.partition_id = partition) > ANY (s.cursors) IS NOT TRUE;
+    IF NOT FOUND OR cardinality(listed) >= 64 OR band_times IS NOT NULL AND NOT is_worker THEN
         queue_id := NULL;
         RETURN;
-    END IF;
-    -- The general path found no ready record of another priority, so only the recent time partitions are searched for one.
-    IF NOT has_hidden_rows AND __SCHEMA__.__PREFIX___kafka_has_lean_dequeue_index('__SCHEMA__.__PREFIX___message') THEN
-        PERFORM FROM __SCHEMA__.__PREFIX___message m
-          WHERE m.topic_id = topic AND m.priority <> 5 AND m.enqueued_at BETWEEN __SCHEMA__.__PREFIX___kafka_queue_recent_start() AND statement_timestamp()
-          ORDER BY m.partition_id, m.priority LIMIT 1;
-    END IF;
-    IF FOUND THEN
-        PERFORM FROM __SCHEMA__.__PREFIX___kafka_queue_priorities(grp, topic, partition_count, NULL, __SCHEMA__.__PREFIX___kafka_queue_recent_start(), statement_timestamp());
-        IF FOUND THEN
+    ELSIF settings ?| '{pgqueue.order,pgqueue.paused.topics,pgqueue.max.in.flight}' OR until <= clock_timestamp() THEN
+        is_ordered := is_worker AND band_times IS NULL AND settings->>'pgqueue.order' = 'key' AND NOT settings ?| '{pgqueue.paused.topics,pgqueue.max.in.flight}';
+        IF is_ordered IS NOT TRUE THEN
             queue_id := NULL;
             RETURN;
+        END IF;
+        listed := '{}';
+    END IF;
+    IF band_times IS NULL THEN
+        -- The general path found no ready record of another priority, so only the recent time partitions are searched for one.
+        IF NOT has_hidden_rows AND __SCHEMA__.__PREFIX___kafka_has_lean_dequeue_index('__SCHEMA__.__PREFIX___message') THEN
+            PERFORM FROM __SCHEMA__.__PREFIX___message m
+              WHERE m.topic_id = topic AND m.priority <> 5 AND m.enqueued_at BETWEEN __SCHEMA__.__PREFIX___kafka_queue_recent_start() AND statement_timestamp()
+              ORDER BY m.partition_id, m.priority LIMIT 1;
+        END IF;
+        IF FOUND THEN
+            PERFORM FROM __SCHEMA__.__PREFIX___kafka_queue_priorities(grp, topic, partition_count, NULL, __SCHEMA__.__PREFIX___kafka_queue_recent_start(), statement_timestamp());
+            IF FOUND THEN
+                queue_id := NULL;
+                RETURN;
+            END IF;
         END IF;
     END IF;
     deliveries := '{}';
@@ -85,15 +95,28 @@ BEGIN
 END
 $$;
 
+-- step: the key of a record row
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_plain_key(flags smallint, routing_key text, kafka_key bytea)
+RETURNS bytea
+LANGUAGE sql STABLE AS $$
+    SELECT CASE coalesce($1 & {FLAG_NULL_KEY|FLAG_BINARY_KEY}, 0) WHEN 0 THEN convert_to($2, 'UTF8') WHEN {FLAG_BINARY_KEY} THEN $3 END
+$$;
+
+-- step: whether a record row needs no decoding and has no delay
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_is_plain(compression smallint, deliver_at timestamptz, headers jsonb)
+RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$
+    SELECT $1 = {COMPRESSION_NONE} AND $2 IS NULL AND (jsonb_typeof($3) = 'array') IS NOT FALSE
+$$;
+
 -- step: the next rows of a partition
 -- A row that is_plain is one record that needs no decoding and has no priority or delay. Older rows are missing. PostgreSQL inlines this function.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_plain_records(topic bigint, partition int, after_seq bigint, max_records int)
 RETURNS TABLE (seq bigint, key bytea, value bytea, headers jsonb, is_plain boolean)
 LANGUAGE sql STABLE AS $$
-    SELECT m.enqueue_seq, CASE coalesce(m.kafka_flags & {FLAG_NULL_KEY|FLAG_BINARY_KEY}, 0) WHEN 0 THEN convert_to(m.routing_key, 'UTF8') WHEN {FLAG_BINARY_KEY} THEN m.kafka_key END,
+    SELECT m.enqueue_seq, __SCHEMA__.__PREFIX___kafka_queue_plain_key(m.kafka_flags, m.routing_key, m.kafka_key),
            CASE WHEN m.kafka_flags & {FLAG_NULL_VALUE} = {FLAG_NULL_VALUE} THEN NULL ELSE m.payload END, m.headers,
-           m.priority + 0 = 5 AND m.payload_compression = {COMPRESSION_NONE} AND m.kafka_deliver_at IS NULL
-               AND (jsonb_typeof(m.headers) = 'array') IS NOT FALSE
+           m.priority + 0 = 5 AND __SCHEMA__.__PREFIX___kafka_queue_is_plain(m.payload_compression, m.kafka_deliver_at, m.headers)
       FROM __SCHEMA__.__PREFIX___message m
      WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.enqueue_seq > $3 AND m.enqueue_seq <= $3 + $4
        AND m.enqueued_at BETWEEN __SCHEMA__.__PREFIX___kafka_queue_recent_start() AND statement_timestamp()

@@ -27,7 +27,8 @@ LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
     heads CONSTANT tid[] := ARRAY(
         SELECT h.location FROM unnest(key_hashes) k(hash), __SCHEMA__.__PREFIX___kafka_queue_key_head(queue, k.hash) h
-         WHERE CASE WHEN h.due_at = 'infinity' THEN k.hash NOT IN (SELECT unnest(b.key_hashes) FROM __SCHEMA__.__PREFIX___kafka_queue_key b WHERE b.queue_id = queue) END);
+         WHERE (SELECT max(w.first_seq) FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = queue) IS NOT NULL
+           AND CASE WHEN h.due_at = 'infinity' THEN k.hash NOT IN (SELECT unnest(b.key_hashes) FROM __SCHEMA__.__PREFIX___kafka_queue_key b WHERE b.queue_id = queue) END);
 BEGIN
     IF heads <> '{}' THEN
         UPDATE __SCHEMA__.__PREFIX___kafka_queue_waiting w SET due_at = statement_timestamp() WHERE w.ctid = ANY (heads);
@@ -127,40 +128,47 @@ BEGIN
             EXIT WHEN NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_next_of_priority(layout.topic_id, layout.partition_id, lane, last_seq, lower_at));
         END IF;
         LOOP
-            WITH fetched AS MATERIALIZED (
-                SELECT w.first_seq, w.seq, __SCHEMA__.__PREFIX___kafka_queue_key_hash(w.key) AS hash, w.bytes, w.is_batch, CASE WHEN w.deliver_at > at THEN w.deliver_at END AS due_at,
-                       CASE WHEN w.seq > cursors[w.priority + 1] THEN w.priority END AS priority
-                  FROM __SCHEMA__.__PREFIX___kafka_queue_window(layout.topic_id, layout.partition_id, NULL, last_seq, max_rows, lower_at, upper_at, true, max_bytes < 1e18) w
-                 WHERE w.first_seq < before_seq
+            -- A group is the records that would share a waiting row. That row is rewritten for each record that is taken from it, so it
+            -- covers a limited range. priority is NULL for the rows that are only passed.
+            WITH groups AS MATERIALIZED (
+                SELECT w.hash, w.priority, min(w.seq) AS seq, max(w.seq) AS last_seq, min(w.due_at) AS due_at, max(w.bytes) AS bytes, count(*)::int AS rows,
+                       sum((w.seq + 1 - w.first_seq)::int)::int AS offsets, bool_or(w.is_batch) AS has_batch, range_agg(int8range(w.seq, w.seq + 1)) AS seqs
+                  FROM (SELECT w.first_seq, w.seq, __SCHEMA__.__PREFIX___kafka_queue_key_hash(w.key) AS hash, w.bytes, w.is_batch,
+                               CASE WHEN w.deliver_at > at THEN w.deliver_at END AS due_at, CASE WHEN w.seq > cursors[w.priority + 1] THEN w.priority END AS priority
+                          FROM __SCHEMA__.__PREFIX___kafka_queue_window(layout.topic_id, layout.partition_id, NULL, last_seq, max_rows, lower_at, upper_at, true, max_bytes < 1e18) w
+                         WHERE w.first_seq < before_seq) w
+                 GROUP BY w.hash, w.priority, CASE WHEN w.hash IS NULL OR w.due_at IS NOT NULL THEN -w.seq ELSE (w.seq - __PREFIX___kafka_queue_scan_by_key.last_seq) / 512 END
             ), whole AS MATERIALIZED (
-                SELECT count(*) AS rows, least(max(f.seq), before_seq - 1) AS last_seq, bool_or(f.is_batch AND f.priority = 5) AS has_batch,
-                       upper_at = 'infinity' OR sum((f.seq + 1 - f.first_seq)::int) = max(f.seq) - last_seq IS TRUE AS is_complete
-                  FROM fetched f
+                SELECT coalesce(sum(g.rows), 0) AS rows, least(max(g.last_seq), before_seq - 1) AS last_seq, bool_or(g.has_batch AND g.priority = 5) AS has_batch,
+                       upper_at = 'infinity' OR sum(g.offsets) = max(g.last_seq) - __PREFIX___kafka_queue_scan_by_key.last_seq IS TRUE AS is_complete
+                  FROM groups g
             ), ranked AS MATERIALIZED (
-                SELECT r.seq, r.hash, r.priority, r.due_at, r.bytes, r.number, r.is_free, r.is_free AND r.priority = lane AND r.due_at IS NULL AS is_ready
-                  FROM (SELECT r.*, CASE WHEN r.hash IS NULL THEN true WHEN r.number > 1 THEN false
-                                         WHEN r.hash IN (SELECT unnest(k.key_hashes) FROM __SCHEMA__.__PREFIX___kafka_queue_key k WHERE k.queue_id = queue
-                                                         UNION ALL SELECT unnest(__PREFIX___kafka_queue_scan_by_key.key_hashes)) THEN false
-                                         ELSE (SELECT h.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_key_head(queue, r.hash) h) IS NULL END AS is_free
-                          FROM (SELECT f.*, row_number() OVER (PARTITION BY f.hash ORDER BY f.seq ROWS UNBOUNDED PRECEDING) AS number
-                                  FROM fetched f WHERE f.priority IS NOT NULL AND (SELECT w.is_complete FROM whole w)) r OFFSET 0) r
+                SELECT g.*, g.is_free AND g.priority = lane AND g.due_at IS NULL AS is_ready
+                  FROM (SELECT g.seq, g.seqs, g.hash, g.priority, g.due_at, g.bytes,
+                               CASE WHEN g.hash IS NULL THEN true WHEN g.hash = lag(g.hash) OVER (ORDER BY g.hash, g.seq ROWS CURRENT ROW) THEN false
+                                    WHEN g.hash IN (SELECT unnest(k.key_hashes) FROM __SCHEMA__.__PREFIX___kafka_queue_key k WHERE k.queue_id = queue
+                                                    UNION ALL SELECT unnest(__PREFIX___kafka_queue_scan_by_key.key_hashes)) THEN false
+                                    WHEN (SELECT max(w.first_seq) FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = queue) IS NULL THEN true
+                                    ELSE (SELECT h.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_key_head(queue, g.hash) h) IS NULL END AS is_free
+                          FROM groups g WHERE g.priority IS NOT NULL AND (SELECT w.is_complete FROM whole w) OFFSET 0) g
             ), ready AS MATERIALIZED (
                 SELECT range_agg(int8range(r.seq, r.seq + 1)) FILTER (WHERE r.fits) AS seqs, count(*) FILTER (WHERE r.fits) AS records,
                        coalesce(sum(r.bytes) FILTER (WHERE r.fits), 0) AS bytes, min(r.seq) FILTER (WHERE NOT r.fits) AS end_seq,
                        array_agg(r.seq) FILTER (WHERE r.fits AND r.hash IS NOT NULL) AS key_seqs,
                        array_agg(r.hash) FILTER (WHERE r.fits AND r.hash IS NOT NULL) AS key_hashes
-                  FROM (SELECT r.seq, r.hash, r.bytes, records + row_number() OVER earlier BETWEEN 1 AND CASE
+                  FROM (SELECT r.seq, r.hash, r.bytes, records + row_number() OVER earlier <= CASE
                                    WHEN __PREFIX___kafka_queue_scan_by_key.bytes + sum(r.bytes) OVER earlier <= max_bytes THEN max_records ELSE 1 END AS fits
                           FROM ranked r WHERE r.is_ready WINDOW earlier AS (ORDER BY r.seq ROWS UNBOUNDED PRECEDING) OFFSET 0) r
-            ), inserted AS (
-                -- A row is rewritten for each record that is taken from it, so it holds at most 64 of a key.
-                INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_waiting (queue_id, first_seq, due_at, delivery_count, priority, seqs, key_hash, is_estimate, is_untried)
-                SELECT queue, min(r.seq), CASE WHEN r.is_free THEN coalesce(min(r.due_at), at) ELSE 'infinity' END, 0, r.priority,
-                       range_agg(int8range(r.seq, r.seq + 1)), r.hash, min(r.due_at) IS NOT NULL AND (r.hash IS NULL OR NOT r.is_free), true
-                  FROM ranked r WHERE NOT r.is_ready AND r.seq >= (SELECT y.end_seq FROM ready y) IS NOT TRUE
-                 GROUP BY r.hash, r.priority, r.is_free, CASE WHEN r.hash IS NULL THEN (r.due_at IS NULL)::int WHEN r.due_at IS NULL THEN r.number / 64 ELSE -r.seq END
+            ), passed AS MATERIALIZED (
+                SELECT r.hash, r.priority, r.due_at, r.is_free AND NOT r.is_ready AS is_head,
+                       r.seqs * int8multirange(int8range(r.seq + r.is_ready::int, greatest(r.seq + 1, coalesce(y.end_seq, before_seq)))) AS seqs
+                  FROM ranked r, ready y WHERE r.seq < coalesce(y.end_seq, before_seq) AND (NOT r.is_ready OR upper(r.seqs) > r.seq + 1)
             )
-            SELECT * INTO part FROM whole, ready;
+            SELECT whole.*, ready.*,
+                   (SELECT array_agg(ROW(queue, lower(p.seqs), CASE WHEN p.is_head THEN coalesce(p.due_at, at) ELSE 'infinity' END, 0, p.priority, false, p.seqs,
+                                         p.hash, p.due_at IS NOT NULL AND NOT p.is_head, false, NULL, true)::__SCHEMA__.__PREFIX___kafka_queue_waiting)
+                      FROM passed p WHERE NOT isempty(p.seqs)) AS waiting
+              INTO part FROM whole, ready;
             EXIT WHEN part.is_complete;
             upper_at := 'infinity';
         END LOOP;
@@ -168,6 +176,9 @@ BEGIN
             RAISE EXCEPTION 'cannot order partition % of topic "%" by key: it has records in the batches format', layout.partition_id,
                 (SELECT t.topic_name FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = layout.topic_id) USING ERRCODE = 'feature_not_supported',
                 HINT = 'Run "pgqueue-gateway convert TOPIC --to rows", or remove the group setting pgqueue.order. No record was skipped.';
+        END IF;
+        IF part.waiting IS NOT NULL THEN
+            INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_waiting SELECT * FROM unnest(part.waiting);
         END IF;
         until := greatest(until, upper_at);
         seqs := coalesce(seqs + part.seqs, seqs);
@@ -178,7 +189,7 @@ BEGIN
         last_seq := coalesce(part.end_seq - 1, CASE WHEN part.rows < max_rows AND upper_at = 'infinity' THEN before_seq - 1 ELSE part.last_seq END);
         EXIT WHEN part.end_seq IS NOT NULL;
         is_overdue := max_rows = 2000 AND part.records < part.rows AND last_seq + 1 < before_seq AND clock_timestamp() > deadline;
-        max_rows := least(2000, 4 + 1.1 * (max_records - records) * part.rows / greatest(part.records, 0.25));
+        max_rows := least(2000, 4 + 1.05 * (max_records - records) * part.rows / greatest(part.records, 0.25));
     END LOOP;
 END
 $$;

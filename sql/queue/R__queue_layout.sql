@@ -3,7 +3,7 @@
 -- The bounds must reach a query as plain parameters, so that PostgreSQL skips the other time partitions before it opens them.
 
 -- step: the current backdate token (storage.md D15)
--- Only for a statement whose plan includes every time partition, and is therefore invalidated when one of them is altered.
+-- Only for a statement that reads message. Altering message, or a time partition in the plan, then invalidates the plan.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_token()
 RETURNS bigint
 LANGUAGE sql STABLE AS $$
@@ -168,7 +168,8 @@ SET enable_incremental_sort = off
 SET jit = off
 AS $$
 DECLARE
-    recent    CONSTANT timestamptz := (SELECT coalesce(max(r.upper_at), '-infinity') FROM __SCHEMA__.__PREFIX___kafka_time_ranges() r WHERE r.upper_at <= horizon);
+    recent    CONSTANT timestamptz := (
+        SELECT coalesce(max(r.upper_at) FILTER (WHERE r.upper_at <= horizon), min(r.lower_at), '-infinity') FROM __SCHEMA__.__PREFIX___kafka_time_ranges() r);
     backdated CONSTANT bigint := coalesce(pg_sequence_last_value('__SCHEMA__.__PREFIX___kafka_backdate_seq'), 0);
 BEGIN
     -- Skips a topic that is being deleted, or that another gateway is refreshing.

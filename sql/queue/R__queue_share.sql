@@ -31,7 +31,7 @@ BEGIN
          WHERE t.id = $3 AND t.kafka_deleted_at IS NULL;
         EXIT fast_path WHEN NOT FOUND OR max_records <= 0;
         chosen := __SCHEMA__.__PREFIX___kafka_queue_free_partition(grp, topic_id, target.partition_count, partitions);
-        state := __SCHEMA__.__PREFIX___kafka_queue_fast_state(grp, topic_id, target.partition_count, target.has_hidden_rows, chosen);
+        state := __SCHEMA__.__PREFIX___kafka_queue_fast_state(grp, topic_id, target.partition_count, target.has_hidden_rows, chosen, false);
         EXIT fast_path WHEN state.queue_id IS NULL OR state.locked_records + max_records::bigint > max_locks;
         SELECT CASE WHEN whole_batches THEN max(m.seq) ELSE least(max(m.seq), state.after_seq + max_records) END AS last_seq, sum(m.bytes) AS bytes
           INTO taken

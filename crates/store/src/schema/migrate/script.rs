@@ -96,7 +96,7 @@ pub(super) static VERSIONED: [Script; 33] = [
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 62] = [
+pub(super) static REPEATABLE: [Script; 63] = [
     script!("log", "R__functions.sql"),
     script!("log", "R__kafka_segments.sql"),
     script!("log", "R__kafka_transactions.sql"),
@@ -137,6 +137,7 @@ pub(super) static REPEATABLE: [Script; 62] = [
     script!("queue", "R__queue_partition.sql"),
     script!("queue", "R__queue_acquire.sql"),
     script!("queue", "R__queue_fast_path.sql"),
+    script!("queue", "R__queue_fast_priorities.sql"),
     script!("queue", "R__queue_views.sql"),
     script!("queue", "R__queue_share.sql"),
     script!("retention", "R__kafka_advance_workers.sql"),

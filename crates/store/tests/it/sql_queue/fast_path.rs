@@ -124,3 +124,40 @@ async fn the_holder_of_a_lock_uses_the_fast_path_while_others_wait() {
         holder.run("COMMIT").await;
     });
 }
+
+#[tokio::test]
+async fn a_backlog_of_several_priorities_is_served_by_weight_until_a_new_priority_arrives() {
+    let database = TestDatabase::new().await;
+    database.add_past_days(3).await;
+    let mut worker = Session::with_backlog(&database, 2, 0).await;
+    for (partition, priority) in [(0, 5), (0, 2), (0, 3), (0, 8), (0, 5)] {
+        worker.send(300, &format!(", partition => {partition}, priority => {priority}")).await;
+    }
+    worker.receive(10).await;
+    worker.run("SELECT q_kafka_queue_refresh_layouts(1, q_kafka_queue_token(), now() - interval '15 minutes')").await;
+    worker.run("UPDATE q_kafka_queue_state SET published_at = now() + interval '1 hour'").await;
+    let fast = |records| {
+        format!(
+            "SELECT r.priority, min(r.seq), count(*) FROM q_kafka_queue_fast_state('g', 1, 2, false, 0, true) s, \
+             LATERAL q_kafka_queue_fast_priorities('g', 1, 0, s.location, ROW(s.queue_id, NULL, s.version, s.last_delivery, \
+             NULL, NULL, NULL, NULL, s.cursors, s.deliveries, s.band_times), {records}, '1 hour') r GROUP BY 1 ORDER BY 1"
+        )
+    };
+    assert_eq!(worker.text(&fast(100)).await, "2 308 70, 5 3 20, 8 902 10");
+    let mut singles = Vec::new();
+    for _ in 0..10 {
+        singles.push(worker.text(&fast(1)).await.remove(0));
+    }
+    singles.sort_unstable();
+    assert_eq!(String::from_iter(singles), "2222222558");
+    assert_eq!(worker.text(&fast(400)).await, "", "priority 2 has too few records");
+    worker.send(1, ", partition => 1, priority => 0").await;
+    assert_eq!(worker.text(&fast(10)).await, "");
+    let jobs = worker.receive(10).await;
+    assert_eq!((jobs[0].priority, worker.text(&fast(10)).await.is_empty()), (0, false));
+    worker.ack(&jobs).await;
+    // The fast path cannot see the row that this moves.
+    worker.run("UPDATE q_message SET enqueued_at = now() - interval '2 days' WHERE enqueue_seq = 450").await;
+    assert_eq!(worker.text(&fast(10)).await, "");
+    assert_eq!(worker.receive(2_000).await.len(), 1_501 - 140);
+}
