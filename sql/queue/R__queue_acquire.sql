@@ -130,9 +130,11 @@ DECLARE
     state      __SCHEMA__.__PREFIX___kafka_queue_state;
 BEGIN
     SELECT s.band_times INTO times FROM __SCHEMA__.__PREFIX___kafka_queue q, __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s
-     WHERE q.consumer_group = grp AND q.topic_id = topic.id AND q.partition_id + 0 = ANY (partitions) AND cardinality(s.band_times) = band_count
+     WHERE q.consumer_group = grp AND q.topic_id = topic.id AND q.partition_id + 0 = ANY (partitions)
      ORDER BY s.last_delivery DESC LIMIT 1;
-    times := coalesce(times, array_fill(0::float8, ARRAY[band_count]));
+    IF cardinality(times) IS DISTINCT FROM band_count THEN
+        times := array_fill(0::float8, ARRAY[band_count]);
+    END IF;
     lanes := ARRAY(SELECT coalesce(pending[p + 1], 0) | 32 FROM unnest(partitions) p);
     -- A share consumer's lock or byte limit can end the call early, so the band that is furthest behind goes first.
     band_order := ARRAY(SELECT b FROM generate_series(1, band_count) b ORDER BY CASE WHEN member IS NOT NULL THEN times[b] END, b);
