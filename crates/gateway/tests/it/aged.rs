@@ -59,7 +59,7 @@ impl Deployment {
     async fn filled(age: Age) -> Deployment {
         let database = database(age).await;
         database.add_history("aged", age).await;
-        Self::on(start(database).await, age).await
+        Self::on(Box::pin(start(database)).await, age).await
     }
 
     /// The gateway keeps the plans that it created while the statistics described empty tables.
