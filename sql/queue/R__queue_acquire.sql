@@ -352,3 +352,22 @@ BEGIN
                     WHERE seen.lanes > 0);
 END
 $$;
+
+-- step: the sum of a topic's log ends
+-- A gateway must not call kafka_queue_log directly: with another search_path, each call would replace the plans that has_ready uses.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_sum_of_ends(topic bigint, partition_count int)
+RETURNS bigint
+LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_indexscan = on
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET enable_incremental_sort = off
+SET jit = off
+AS $$
+BEGIN
+    RETURN (SELECT sum(e.end_seq) FROM generate_series(0, partition_count - 1) p, __SCHEMA__.__PREFIX___kafka_queue_log(topic, p, false) e);
+END
+$$;

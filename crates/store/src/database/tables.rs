@@ -163,7 +163,7 @@ tables! {
     // Views and functions for the upkeep of queues.
     kafka_queue_lag,
     kafka_queue_depth,
-    kafka_queue_log,
+    kafka_queue_sum_of_ends,
     kafka_queue_stale_layouts,
     kafka_queue_refresh_layouts,
     kafka_queue_merge_counts,

@@ -25,7 +25,5 @@ SELECT r.id, r.topic_id, r.is_ready, r.is_restricted,
            SELECT sum((SELECT s.version FROM {kafka_queue_state} s WHERE s.queue_id = q.id ORDER BY s.generation DESC LIMIT 1))::bigint
              FROM {kafka_queue} q
             WHERE q.consumer_group = r.consumer_group AND q.topic_id = r.topic_id AND q.partition_id >= 0) END AS versions,
-       CASE WHEN r.is_ready AND $2 THEN (
-           SELECT sum(e.end_seq)::bigint
-             FROM generate_series(0, r.partition_count - 1) p(id), {kafka_queue_log}(r.topic_id, p.id, false) e) END AS ends
+       CASE WHEN r.is_ready AND $2 THEN {kafka_queue_sum_of_ends}(r.topic_id, r.partition_count) END AS ends
   FROM readiness r
