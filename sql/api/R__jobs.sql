@@ -197,7 +197,8 @@ BEGIN
                 INSERT INTO __SCHEMA__.__PREFIX___kafka_queue VALUES (0, reader.consumer_group, stored.topic_id, stored.partition_id) ON CONFLICT DO NOTHING;
                 DELETE FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = 0;
             END IF;
-            CONTINUE WHEN greatest(reader.cursors[stored.priority + 1], reader.committed) < stored.seq;
+            -- Without a queue, the offset is that of consume, of an ordinary consumer or of a start at the latest record.
+            CONTINUE WHEN reader.queue_id IS NULL OR greatest(reader.cursors[stored.priority + 1], reader.committed) < stored.seq;
             -- Behind the cursor, only a job that was passed over for its key or its priority has not been received.
             IF NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_untried_row(reader.queue_id, stored.key, stored.seq)) THEN
                 RAISE no_data_found;
@@ -206,7 +207,7 @@ BEGIN
         END LOOP;
         UPDATE __SCHEMA__.__PREFIX___message m SET id = DEFAULT, priority = -1, routing_key = '', payload = '', headers = NULL
          WHERE m.id = job_id AND m.enqueued_at = stored.enqueued_at AND m.priority + 0 >= 0
-           AND m.enqueue_seq + 0 >= coalesce((SELECT k.log_start_seq FROM __SCHEMA__.__PREFIX___kafka_partition k WHERE k.topic_id = stored.topic_id AND k.partition_id = stored.partition_id), 1)
+           AND (SELECT e.is_in_log FROM __SCHEMA__.__PREFIX___kafka_queue_has_record(stored.topic_id, stored.partition_id, stored.seq) e)
            AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___message_group_lease l WHERE l.message_id = job_id AND l.message_enqueued_at = stored.enqueued_at)
            -- pgQueue workers that have finished the job may have only their offset left.
            AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___consumer_registration r JOIN __SCHEMA__.__PREFIX___consumer_offset o USING (consumer_group, topic_id)
@@ -314,8 +315,8 @@ $$;
 REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___reschedule FROM PUBLIC;
 
 -- step: moving due jobs to the outbox
--- Up to max_jobs of each topic's most urgent due priority. Also deletes the jobs of deleted topics. Returns the number of jobs that it
--- has moved or deleted.
+-- Each topic's first max_jobs by run time, and the jobs without a key among the first max_jobs of its most urgent due priority. Also
+-- deletes the jobs of deleted topics. Returns the number of jobs that it has moved or deleted.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_send_due_jobs(max_jobs int)
 RETURNS bigint
 LANGUAGE plpgsql VOLATILE
@@ -354,11 +355,14 @@ BEGIN
         SELECT t.partition_count, t.kafka_config INTO target FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = lane.topic_id AND t.kafka_deleted_at IS NULL;
         CONTINUE WHEN FOUND AND lane.run_at > at;
         this := __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id());
-        WITH deleted AS (
+        WITH due AS MATERIALIZED (
+            SELECT d.* FROM generate_series(lane.priority, {MAX_PRIORITY}) p, LATERAL (
+                   SELECT d.ctid AS location, d.run_at, d.id, d.key IS NULL AND d.priority = lane.priority AS may_pass FROM __SCHEMA__.__PREFIX___kafka_job d
+                    WHERE d.topic_id = lane.topic_id AND d.priority = p::smallint AND d.run_at <= CASE WHEN target.partition_count IS NULL THEN 'infinity' ELSE at END
+                    ORDER BY d.run_at, d.id LIMIT max_jobs FOR UPDATE SKIP LOCKED) d
+        ), deleted AS (
             DELETE FROM __SCHEMA__.__PREFIX___kafka_job j WHERE j.ctid = ANY (ARRAY(
-                SELECT d.ctid FROM __SCHEMA__.__PREFIX___kafka_job d
-                 WHERE d.topic_id = lane.topic_id AND d.priority = lane.priority AND d.run_at <= CASE WHEN target.partition_count IS NULL THEN 'infinity' ELSE at END
-                 ORDER BY d.run_at, d.id LIMIT max_jobs FOR UPDATE SKIP LOCKED))
+                (SELECT d.location FROM due d ORDER BY d.run_at, d.id LIMIT max_jobs) UNION ALL SELECT d.location FROM due d WHERE d.may_pass))
             RETURNING j.*
         ), sent AS (
             INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox AS o (transaction_id, topic_id, partition_id, key, value, headers, priority, job_id)
@@ -366,10 +370,10 @@ BEGIN
                    __SCHEMA__.__PREFIX___kafka_job_partition(j.id, j.key, (SELECT (__SCHEMA__.__PREFIX___kafka_topic_defaults() || target.kafka_config)->>'pgqueue.partitioner'), target.partition_count),
                    j.key, j.value, __SCHEMA__.__PREFIX___kafka_job_headers(j.id) || coalesce(j.headers, '[]'), j.priority, j.id
               FROM deleted j WHERE target.partition_count IS NOT NULL ORDER BY j.run_at, j.id
-            RETURNING o.partition_id
+            RETURNING o.partition_id, o.priority
         ), registered AS (
             INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id, priority)
-            SELECT this, lane.topic_id, s.partition_id, lane.priority FROM sent s GROUP BY s.partition_id ON CONFLICT DO NOTHING
+            SELECT this, lane.topic_id, s.partition_id, max(s.priority) FROM sent s GROUP BY s.partition_id ON CONFLICT DO NOTHING
         )
         SELECT count(*) INTO moved FROM deleted;
         total := total + moved;

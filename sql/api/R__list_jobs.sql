@@ -1,4 +1,5 @@
--- Lists the unfinished jobs of a queue (docs/sql-jobs.md). The cost follows max_records and the number of partitions.
+-- Lists the unfinished jobs of a queue (docs/sql-jobs.md). The cost follows max_records and the number of partitions, and
+-- for ready jobs also the delayed records that no worker has passed yet.
 
 -- step: the first unfinished records of a partition
 -- Up to max_records from each place that holds records in this state. The delay of a record is not part of run_at yet.
@@ -45,7 +46,7 @@ BEGIN
                            FROM __SCHEMA__.__PREFIX___kafka_queue_delayed(topic, partition, lane, after_seq + 1, log.end_seq, at, lower_at) m LIMIT max_records;
         ELSIF wanted = 'ready' THEN
             RETURN QUERY SELECT s.seq, lane, 0, NULL::timestamptz, NULL::timestamptz, NULL, false, lower_at
-                           FROM __SCHEMA__.__PREFIX___kafka_queue_window(topic, partition, lane, after_seq, max_records + 20000, lower_at, 'infinity', true, false) w,
+                           FROM __SCHEMA__.__PREFIX___kafka_queue_window(topic, partition, lane, after_seq, 2147483647, lower_at, 'infinity', true, false) w,
                                 generate_series(w.first_seq, least(w.seq, log.end_seq - 1)) s(seq)
                           WHERE w.priority = lane AND w.deliver_at > at IS NOT TRUE LIMIT max_records;
         END IF;
@@ -144,7 +145,7 @@ SET jit = off
 AS $$
     WITH checked AS MATERIALIZED (SELECT __SCHEMA__.__PREFIX___kafka_check_list_jobs($1, $2, $3, $4) AS topic_id)
     SELECT j.* FROM checked c, unnest(CASE WHEN $3 IS NULL THEN '{running,ready,delayed,outbox}' ELSE ARRAY[$3] END) s(state), LATERAL (
-           SELECT * FROM __SCHEMA__.__PREFIX___kafka_list_jobs($1, c.topic_id, s.state, least($4, 1000000)) j
+           SELECT * FROM __SCHEMA__.__PREFIX___kafka_list_jobs($1, c.topic_id, s.state, $4) j
             ORDER BY CASE s.state WHEN 'delayed' THEN j.run_at END, j.locked_until, j.state DESC, j.priority, j.run_at, j."offset" LIMIT $4) j
 $$;
 

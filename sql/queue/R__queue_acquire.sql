@@ -211,7 +211,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_in_flight(grp text)
 RETURNS bigint
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
-    RETURN (SELECT coalesce(sum(__SCHEMA__.__PREFIX___kafka_queue_size(u.seqs - __SCHEMA__.__PREFIX___kafka_queue_expired(d, clock_timestamp()))), 0)
+    RETURN (SELECT coalesce(sum(__SCHEMA__.__PREFIX___kafka_queue_size(u.seqs)), 0)
               FROM __SCHEMA__.__PREFIX___kafka_queue q, __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s, __SCHEMA__.__PREFIX___kafka_queue_deliveries(q.id, s.deliveries) d, __SCHEMA__.__PREFIX___kafka_queue_unsettled(d) u
              WHERE q.consumer_group = grp);
 END
@@ -261,6 +261,10 @@ BEGIN
             OR current_setting('transaction_isolation') <> 'read committed' AND NOT __SCHEMA__.__PREFIX___kafka_queue_record_acquisition(grp) THEN
             RETURN;
         END IF;
+        -- A worker can still extend an expired record, so it counts until it is taken back.
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_collect(q.id, s.deliveries) FROM __SCHEMA__.__PREFIX___kafka_queue q, __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s
+          WHERE q.consumer_group = grp AND CASE WHEN EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_deliveries(q.id, s.deliveries) d WHERE d.locked_until <= clock_timestamp())
+                THEN pg_try_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, q.topic_id, q.partition_id)) END;
         max_records := least(max_records, rules.max_in_flight - __SCHEMA__.__PREFIX___kafka_queue_in_flight(grp));
         whole_batches := false;
         IF max_records <= 0 THEN

@@ -25,7 +25,7 @@ BEGIN
     start_seq := log.start_seq;
     end_seq := log.end_seq;
     layout := log.layout;
-    SELECT c.queue_id, c.cursors, c.deliveries INTO seen FROM __SCHEMA__.__PREFIX___kafka_queue_cursors(grp, topic, partition) c
+    SELECT c.queue_id, c.cursors, c.committed, c.deliveries INTO seen FROM __SCHEMA__.__PREFIX___kafka_queue_cursors(grp, topic, partition) c
      WHERE NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_owner(grp, topic, partition));
     IF NOT FOUND THEN
         RETURN;
@@ -42,10 +42,11 @@ BEGIN
         SELECT d.priority FROM __SCHEMA__.__PREFIX___kafka_queue_deliveries(seen.queue_id, seen.deliveries) d
          WHERE d.locked_until <= at AND NOT isempty(__SCHEMA__.__PREFIX___kafka_queue_expired(d, at))) ready;
     IF others IS NULL AND lanes = 0 THEN
-        -- An acquisition must free keys or import retained records before it knows whether any record is ready.
+        -- An acquisition must free keys, import retained records or follow a changed offset before it knows whether any record is ready.
         SELECT 32 INTO others
          WHERE EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_settled_keys(seen.queue_id))
                AND (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = seen.queue_id ORDER BY w.first_seq DESC LIMIT 1) IS NOT NULL
+            OR (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = seen.queue_id AND w.first_seq >= start_seq ORDER BY w.first_seq LIMIT 1) <= seen.committed
             OR start_seq - 1 > ANY (seen.cursors) AND (SELECT k.seq FROM __SCHEMA__.__PREFIX___kafka_queue_retained_backlog(topic, partition, seen.cursors) k LIMIT 1) IS NOT NULL;
     END IF;
     IF priorities IS NULL THEN

@@ -37,15 +37,22 @@ END
 $$;
 
 -- step: the records of a set that are in flight, or waiting with a due time after due_after
--- A NULL due_after selects every waiting record. One statement, so that it misses no record that is released meanwhile.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_needed(topic bigint, partition int, seqs int8multirange, at timestamptz, due_after timestamptz)
+-- A NULL due_after selects every waiting record. With spares_blocked, a record that waits for its key has the due time of the record
+-- that holds the key. One statement, so that it misses no record that is released meanwhile.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_needed(
+    topic bigint, partition int, seqs int8multirange, at timestamptz, due_after timestamptz, spares_blocked boolean)
 RETURNS TABLE (seqs int8multirange, needed_at timestamptz)
 LANGUAGE sql STABLE AS $$
     SELECT n.* FROM __SCHEMA__.__PREFIX___kafka_queue_readers($1, $2) r CROSS JOIN LATERAL (
            SELECT u.seqs, $4 FROM __SCHEMA__.__PREFIX___kafka_queue_deliveries(r.queue_id, r.deliveries) d, __SCHEMA__.__PREFIX___kafka_queue_unsettled(d) u WHERE u.seqs && $3
            UNION ALL
-           SELECT w.seqs, coalesce(nullif(w.due_at, 'infinity'), $4) FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w
-            WHERE w.queue_id = r.queue_id AND w.first_seq < upper($3) AND range_merge(w.seqs) && $3 AND ($5 IS NULL OR w.due_at > $5 AND isfinite(w.due_at))) n
+           SELECT w.seqs, coalesce(w.due_at, $4)
+             FROM (SELECT w.seqs, CASE WHEN isfinite(w.due_at) THEN w.due_at WHEN $6 THEN coalesce(
+                              (SELECT nullif(h.due_at, 'infinity') FROM __SCHEMA__.__PREFIX___kafka_queue_key_head(r.queue_id, w.key_hash) h),
+                              (SELECT $4 FROM __SCHEMA__.__PREFIX___kafka_queue_deliveries(r.queue_id, r.deliveries) d LIMIT 1),
+                              (SELECT to_timestamp(s.last_delivery / 1e6) FROM __SCHEMA__.__PREFIX___kafka_queue_current(r.queue_id) s)) END AS due_at
+                     FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = r.queue_id AND w.first_seq < upper($3) AND range_merge(w.seqs) && $3 OFFSET 0) w
+            WHERE $5 IS NULL OR w.due_at > $5) n
 $$;
 
 -- step: counting the unfinished records that retention removes
@@ -135,7 +142,7 @@ BEGIN
     INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_retained AS k
     SELECT topic, partition, s.seq, max(m.seq), max(n.needed_at), NULL, max(m.priority)
       FROM __SCHEMA__.__PREFIX___kafka_queue_needed(topic, partition, passed, at,
-               CASE WHEN reason <> 'consumed by all groups' THEN at - coalesce(max_age, __SCHEMA__.__PREFIX___kafka_queue_default_age()) END) n
+               CASE WHEN reason <> 'consumed by all groups' THEN at - coalesce(max_age, __SCHEMA__.__PREFIX___kafka_queue_default_age()) END, reason <> 'size') n
      CROSS JOIN LATERAL unnest(n.seqs * passed) r
      CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_queue_window(topic, partition, NULL, lower(r) - 1, (upper(r) - lower(r))::int, '-infinity', 'infinity', false, false) m
      CROSS JOIN LATERAL generate_series(m.first_seq, least(m.seq, upper(r) - 1)) s(seq)
@@ -185,7 +192,7 @@ BEGIN
         RETURN;
     END IF;
     FOR rows IN SELECT n.needed_at, range_agg(int8range(s.seq, s.seq + 1)) AS seqs
-                  FROM __SCHEMA__.__PREFIX___kafka_queue_needed(topic, partition, expired, at, expires_before) n, __SCHEMA__.__PREFIX___kafka_queue_seqs(n.seqs) s
+                  FROM __SCHEMA__.__PREFIX___kafka_queue_needed(topic, partition, expired, at, expires_before, true) n, __SCHEMA__.__PREFIX___kafka_queue_seqs(n.seqs) s
                  WHERE expired @> s.seq AND s.seq >= log.purged_seq GROUP BY n.needed_at LOOP
         UPDATE __SCHEMA__.__PREFIX___kafka_queue_retained k SET needed_at = rows.needed_at
          WHERE k.ctid = ANY (ARRAY(SELECT (SELECT e.ctid FROM __SCHEMA__.__PREFIX___kafka_queue_retained e WHERE e.topic_id = topic AND e.partition_id = partition AND e.seq = s.seq)
@@ -303,7 +310,9 @@ BEGIN
         (SELECT min(lower(u.seqs * int8multirange(int8range(log.start_seq, NULL))))
            FROM __SCHEMA__.__PREFIX___kafka_queue_deliveries(queue.queue_id, queue.deliveries) d, __SCHEMA__.__PREFIX___kafka_queue_unsettled(d) u),
         (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w
-          WHERE w.queue_id = queue.queue_id AND w.first_seq >= log.start_seq AND (w.due_at < now() + interval '1 hour' OR w.due_at = 'infinity')
+          WHERE w.queue_id = queue.queue_id AND w.first_seq >= log.start_seq
+            AND coalesce(nullif(w.due_at, 'infinity'), (SELECT nullif(h.due_at, 'infinity') FROM __SCHEMA__.__PREFIX___kafka_queue_key_head(w.queue_id, w.key_hash) h), now())
+                < now() + interval '1 hour'
           ORDER BY w.first_seq LIMIT 1))
       INTO unfinished;
     RETURN __SCHEMA__.__PREFIX___kafka_queue_backlog_start(log.layout, queue.cursors, log.start_seq, unfinished) - 1;

@@ -231,3 +231,26 @@ async fn an_urgent_record_passes_a_full_outbox_but_not_its_key() {
     let order = "SELECT enqueue_seq, replace(convert_from(payload, 'UTF8'), ' ', '_') FROM q_message WHERE payload <> 'bulk' ORDER BY 1";
     assert_eq!(worker.text(order).await, "1 first, 2 2, 303 held, 304 held, 305 after_held, 306 normal");
 }
+
+#[tokio::test]
+async fn due_jobs_of_a_key_keep_their_order_and_only_jobs_without_a_key_pass_them() {
+    let database = TestDatabase::new().await;
+    let mut worker = Session::with_backlog(&database, 1, 0).await;
+    for arguments in
+        ["'1', 'k', priority => 9", "'2', 'k', priority => 9", "'3', 'k', priority => 0", "'4', priority => 0"]
+    {
+        enqueue(&mut worker, &format!("{arguments}, {LATER}")).await;
+    }
+    worker.run("UPDATE q_kafka_job SET run_at = run_at - interval '2 hours'").await;
+    while worker.text("SELECT q_kafka_send_due_jobs(2)").await != "0" {
+        worker.drain_outbox().await;
+    }
+    let order = "SELECT convert_from(payload, 'UTF8') FROM q_message ORDER BY enqueue_seq";
+    assert_eq!(worker.text(order).await, "1, 2, 4, 3");
+    worker.run("SELECT q_consume('archive', 'log')").await;
+    assert_eq!(
+        worker.text("SELECT q_cancel(id) FROM q_message WHERE enqueue_seq = 1").await,
+        "t",
+        "consume is not a worker"
+    );
+}

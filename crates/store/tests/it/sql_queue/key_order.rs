@@ -182,3 +182,14 @@ async fn random_operations_keep_the_order_and_deliver_every_free_key() {
         assert!(finished > 100);
     }
 }
+
+#[tokio::test]
+async fn a_changed_offset_is_followed_while_no_record_is_ready() {
+    let database = TestDatabase::new().await;
+    let mut worker = with_keys(&database, "aaaa").await;
+    let jobs = worker.receive(9).await;
+    assert_eq!(worker.settle("snooze($1, '1 hour')", &jobs).await, Ok(1));
+    assert!(worker.receive(9).await.is_empty());
+    worker.run("UPDATE q_consumer_offset SET offset_value = 2").await;
+    assert_eq!(offsets(&worker.wait_for_jobs().await), [2]);
+}

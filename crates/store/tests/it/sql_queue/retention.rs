@@ -164,3 +164,30 @@ async fn delete_records_removes_retained_records_and_a_reset_returns_them() {
     assert_eq!((offsets(&worker.receive(9).await), worker.text(ROWS).await), (vec![3], "3, 5".into()));
     assert_eq!(worker.text(EXPIRED).await, "0");
 }
+
+#[tokio::test]
+async fn records_that_wait_for_their_key_are_kept_with_its_first_record() {
+    for policy in ["retention_max_age_seconds = 60", "aggressive_retention = true, retention_max_age_seconds = 0"] {
+        let database = TestDatabase::new().await;
+        let mut worker = Session::with_backlog(&database, 1, 0).await;
+        worker.configure(r#"{"pgqueue.order": "key"}"#).await;
+        worker.run(&format!("UPDATE q_topic SET {policy}")).await;
+        worker.run("SELECT q_enqueue('log', '1', k) FROM unnest('{a,a,a,b,c}'::text[]) k").await;
+        worker.drain_outbox().await;
+        let jobs = worker.receive(9).await;
+        worker.ack(&jobs[1..]).await;
+        assert_eq!(worker.settle("snooze($1, '30 days')", &jobs[..1]).await, Ok(1));
+        worker.start_offsets().await;
+        for later in ["1 hour", "20 days"] {
+            worker.run(&format!("SELECT q_kafka_apply_retention(now() + '{later}')")).await;
+            assert_eq!([worker.text(ROWS).await, worker.text(EXPIRED).await], ["0, 1, 2, 4", "0"], "{policy}");
+        }
+        assert_eq!(worker.text("SELECT q_cancel(id) FROM q_message WHERE enqueue_seq = 2").await, "t");
+        end_delays(&mut worker).await;
+        for offset in [0, 2] {
+            let jobs = worker.receive(9).await;
+            assert_eq!(offsets(&jobs), [offset]);
+            worker.ack(&jobs).await;
+        }
+    }
+}

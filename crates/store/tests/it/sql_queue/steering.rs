@@ -109,3 +109,15 @@ async fn the_limit_in_flight_covers_all_topics_and_old_snapshots() {
         assert_eq!(other.receive(10).await.len(), 2);
     }
 }
+
+#[tokio::test]
+async fn an_expired_record_is_taken_back_before_its_slot_is_reused() {
+    let database = TestDatabase::new().await;
+    let mut worker = Session::with_backlog(&database, 1, 1).await;
+    worker.run("SELECT q_create_topic('more', 1); SELECT q_send_text('more', NULL, 'x')").await;
+    worker.drain_outbox().await;
+    worker.configure(r#"{"pgqueue.max.in.flight": "1"}"#).await;
+    let jobs = worker.receive_for(1, EXPIRED).await;
+    assert_eq!(worker.text("SELECT count(*) FROM q_receive('g', 'more')").await, "1");
+    assert_eq!(worker.settle("extend($1, '1 hour')", &jobs).await, Err(super::STALE.into()));
+}
