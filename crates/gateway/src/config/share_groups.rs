@@ -119,6 +119,9 @@ pub struct ShareDeliveryConfig {
     pub is_read_committed: bool,
     pub offset_reset: ShareOffsetReset,
     pub is_renew_enabled: bool,
+    /// For the whole group. SQL enforces it, and the gateway divides it among the members.
+    pub max_in_flight: i32,
+    pub is_ordered_by_key: bool,
 }
 
 impl ShareGroupsConfig {
@@ -212,6 +215,8 @@ impl ShareGroupsConfig {
             is_read_committed: value("share.isolation.level") == "read_committed",
             offset_reset: ShareOffsetReset::parse(value("share.auto.offset.reset")).unwrap_or(ShareOffsetReset::Latest),
             is_renew_enabled: !value("share.renew.acknowledge.enable").eq_ignore_ascii_case("false"),
+            max_in_flight: value("pgqueue.max.in.flight").parse().ok().filter(|limit| *limit > 0).unwrap_or(i32::MAX),
+            is_ordered_by_key: value("pgqueue.order").eq_ignore_ascii_case("key"),
         }
     }
 

@@ -111,12 +111,12 @@ impl Availability {
     }
 
     /// The most records that a request may acquire. While other requests are idle, the group's sessions get equal parts
-    /// of a partition's record locks. Otherwise a few members could hold all of them for as long as the backlog lasts.
-    pub(crate) fn fair_share(self: &Arc<Self>, max_record_locks: i32, is_idle: bool) -> i32 {
+    /// of the available records. Otherwise a few members could hold all of them for as long as the backlog lasts.
+    pub(crate) fn fair_share(self: &Arc<Self>, available: i32, is_idle: bool) -> i32 {
         // The cache holds one reference, and each session another.
         let sessions = (Arc::strong_count(self) - 1).max(1);
         let are_others_idle = Arc::strong_count(&self.idle.0) > 1 + usize::from(is_idle);
-        if are_others_idle { (max_record_locks / sessions as i32).max(1) } else { i32::MAX }
+        if are_others_idle { (available / sessions as i32).max(1) } else { i32::MAX }
     }
 
     /// Whether any of the partitions is likely to have records.

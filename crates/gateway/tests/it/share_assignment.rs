@@ -85,3 +85,22 @@ async fn waiting_members_divide_the_record_locks_of_a_partition() {
     let (received, ()) = tokio::join!(join_all(fetches), send);
     assert_eq!(received.iter().map(Vec::len).collect::<Vec<_>>(), [250; 8]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_member_shares_the_keys_or_slots_that_it_frees_with_a_waiting_member() {
+    for (setting, value) in [("pgqueue.order", "key"), ("pgqueue.max.in.flight", "6")] {
+        let mut fixture = Fixture::new("rows").await;
+        fixture.configure_group(setting, value).await;
+        let mut busy = fixture.consumer("busy").await;
+        let send = format!("queue.metadata_queue_send_text('{TOPIC}', (i % 6)::text, '', partition => 0)");
+        fixture.sql(&format!("SELECT {send} FROM generate_series(0, 59) i")).await;
+        assert_eq!(busy.wait(500).await.len(), 6);
+        let mut idle = fixture.consumer("idle").await;
+        let acknowledge = async {
+            until_waiting(fixture.gateway.http_address(), 1).await;
+            let kept = busy.fetch_with(500, &[(0, 5, &[ACCEPT])], |_| {}).await;
+            assert!(kept.len() <= 3, "{setting}: {kept:?}");
+        };
+        assert!(tokio::join!(idle.wait(500), acknowledge).0.len() >= 3, "{setting}");
+    }
+}

@@ -141,7 +141,10 @@ impl<'a> Acquirer<'a> {
     ) {
         let (store, indexes) = (&self.ctx.shared.store, claim.partitions.iter().map(|key| key.partition_id));
         let max_records = ((i64::from(self.request.max_records) - self.records) as usize).div_ceil(shares) as i32;
-        let fair_share = self.session.availability.fair_share(self.config.max_record_locks, self.idle.is_some());
+        // In a group that orders by key, the keys that this request frees may be the only work for the idle members.
+        let freed_keys = self.acknowledgements.offsets().filter(|_| self.config.is_ordered_by_key).unwrap_or(i32::MAX);
+        let available = self.config.max_record_locks.min(self.config.max_in_flight).min(freed_keys);
+        let fair_share = self.session.availability.fair_share(available, self.idle.is_some());
         let request = AcquireRequest {
             topic_id: topic.id,
             partitions: &indexes.collect::<Vec<_>>(),

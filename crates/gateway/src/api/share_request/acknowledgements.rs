@@ -94,6 +94,12 @@ impl PendingAcknowledgements {
         self.pending.contains_key(&partition)
     }
 
+    /// The number of pending offsets, if there are any.
+    pub(in crate::api) fn offsets(&self) -> Option<i32> {
+        let lengths = self.pending.values().flatten().map(|(run, _)| run.end.get() - run.start.get());
+        lengths.reduce(i64::saturating_add).map(|offsets| i32::try_from(offsets).unwrap_or(i32::MAX))
+    }
+
     /// Applies the pending acknowledgements in the transaction that acquires records.
     ///
     /// # Errors
