@@ -92,7 +92,7 @@ async fn a_member_shares_the_keys_or_slots_that_it_frees_with_a_waiting_member()
         let mut fixture = Fixture::new("rows").await;
         fixture.configure_group(setting, value).await;
         let mut busy = fixture.consumer("busy").await;
-        let send = format!("queue.metadata_queue_send_text('{TOPIC}', (i % 6)::text, '', partition => 0)");
+        let send = format!("queue.metadata_queue_send_text('{TOPIC}', (i % 6)::text, i::text, partition => 0)");
         fixture.sql(&format!("SELECT {send} FROM generate_series(0, 59) i")).await;
         assert_eq!(busy.wait(500).await.len(), 6);
         let mut idle = fixture.consumer("idle").await;
