@@ -161,8 +161,9 @@ BEGIN
                 allowed := CASE WHEN waiting.key_hash IS NULL THEN max_records - records ELSE 1 END;
                 IF waiting.delivery_count > 0 AND (is_share_consumer OR waiting.is_timed_out) THEN
                     delivery_limit := coalesce(delivery_limit, (__SCHEMA__.__PREFIX___kafka_queue_settings(queue.consumer_group)).delivery_limit);
-                    is_alone := waiting.delivery_count + 1 >= delivery_limit;
                     excess := waiting.delivery_count + 1 - greatest(2, (delivery_limit + 1) / 2);
+                    -- Kafka does not throttle with a limit of 2.
+                    is_alone := waiting.delivery_count + 1 >= delivery_limit AND (excess > 0 OR waiting.is_timed_out);
                     is_last := is_alone OR excess > 0;
                     IF is_alone AND (records > 0 OR NOT is_first) THEN
                         is_alone := false;
