@@ -59,7 +59,7 @@ impl Deployment {
     async fn filled(age: Age) -> Deployment {
         let database = database(age).await;
         database.add_history("aged", age).await;
-        Self::on(Box::pin(start(database)).await, age).await
+        Self::on(start(database).await, age).await
     }
 
     /// The gateway keeps the plans that it created while the statistics described empty tables.
@@ -104,13 +104,13 @@ impl Deployment {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn costs_do_not_grow_before_or_after_analyze() {
-    let mut small = Deployment::filled(SMALL).await;
+    let mut small = Box::pin(Deployment::filled(SMALL)).await;
     let never_analyzed = small.baseline().await;
     run(&mut small.sql, "ANALYZE").await;
     let analyzed = small.baseline().await;
     let mut violations = coverage::omissions(small, [&never_analyzed.0, &never_analyzed.1]).await;
     for (growth, age) in LARGE {
-        let mut large = Deployment::filled(age).await;
+        let mut large = Box::pin(Deployment::filled(age)).await;
         let found = large.violations(growth, &never_analyzed).await;
         violations.extend(found.iter().map(|violation| format!("never analyzed, {violation}")));
         run(&mut large.sql, "ANALYZE").await;

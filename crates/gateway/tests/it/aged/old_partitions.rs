@@ -63,7 +63,7 @@ async fn frequent_requests(deployment: &mut Deployment) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn commits_polls_and_the_newest_page_do_not_open_old_time_partitions() {
-    let mut deployment = Deployment::filled(AGE).await;
+    let mut deployment = Box::pin(Deployment::filled(AGE)).await;
     // A waiting consumer keeps the partition watched, as between the fetches of a real one.
     let mut consumer = deployment.gateway.client().await;
     let _waiting = consumer.send(12, samples::fetch("aged-jobs", 2_400, 600_000).with_min_bytes(1 << 20)).await;
@@ -85,7 +85,7 @@ async fn commits_polls_and_the_newest_page_do_not_open_old_time_partitions() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_that_arrive_in_old_time_partitions_are_found() {
-    let mut deployment = Deployment::filled(AGE).await;
+    let mut deployment = Box::pin(Deployment::filled(AGE)).await;
     let mut client = deployment.gateway.client().await;
     let (topic, mut end) = ("aged-compacted", 12 * 600 * 3);
     let mut writer = deployment.gateway.database().connection().await;
@@ -123,7 +123,7 @@ async fn rows_that_arrive_in_old_time_partitions_are_found() {
 /// SQL empties whole time partitions after the gateway has looked up the log.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_sparse_log_is_read_completely_across_time_partitions() {
-    let mut deployment = Deployment::filled(AGE).await;
+    let mut deployment = Box::pin(Deployment::filled(AGE)).await;
     let topic = "(SELECT id FROM queue.metadata_queue_topic WHERE topic_name = 'aged-compacted')";
     let stored = format!("SELECT enqueue_seq - 1 FROM {MESSAGE} WHERE topic_id = {topic} ORDER BY 1");
     let mut client = deployment.gateway.client().await;

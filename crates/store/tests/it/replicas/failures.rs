@@ -10,7 +10,7 @@ use crate::run;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reads_go_to_the_primary_while_a_replica_cannot_serve_them() {
-    let mut cluster = Cluster::start().await;
+    let mut cluster = Box::pin(Cluster::start()).await;
     cluster.append(&["a", "b", "c"]).await;
     cluster.replicate().await;
     blocked(&mut cluster).await;

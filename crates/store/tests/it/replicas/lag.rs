@@ -12,7 +12,7 @@ const COMMITTED: Reader<'static> = Reader { isolation: Isolation::ReadCommitted,
 
 #[tokio::test(flavor = "multi_thread")]
 async fn records_that_a_replica_has_not_replayed_come_from_the_primary() {
-    let mut cluster = Cluster::start().await;
+    let mut cluster = Box::pin(Cluster::start()).await;
     cluster.append(&["a", "b", "c"]).await;
     cluster.replicate().await;
     let gateway = cluster.gateway().await;
@@ -53,7 +53,7 @@ async fn records_that_a_replica_has_not_replayed_come_from_the_primary() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_serves_gaps_but_does_not_hide_retention() {
-    let mut cluster = Cluster::start().await;
+    let mut cluster = Box::pin(Cluster::start()).await;
     cluster.append(&["a", "b", "c", "d", "e", "f"]).await;
     cluster.replicate().await;
     let gateway = cluster.gateway().await;

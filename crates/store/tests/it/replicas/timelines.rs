@@ -8,7 +8,7 @@ use crate::run;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn records_of_another_timeline_are_never_served() {
-    let cluster = Cluster::start().await;
+    let cluster = Box::pin(Cluster::start()).await;
     let (primary, promoted) = (cluster.primary(), &cluster.standby);
     cluster.append(&["a", "b"]).await;
     cluster.replicate().await;

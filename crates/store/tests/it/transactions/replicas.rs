@@ -5,7 +5,7 @@ use crate::replicas::fixture::Cluster;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_serves_a_transaction_only_after_replaying_its_end() {
-    let cluster = Cluster::start().await;
+    let cluster = Box::pin(Cluster::start()).await;
     let log = &cluster.log;
     let mut sender = Sender::begin(log).await;
     for (commits, expected) in [(false, "ab"), (true, "abaTb")] {
