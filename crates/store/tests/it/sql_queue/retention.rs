@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use store::{Offset, PartitionKey, StorageFormat};
-use testkit::TestDatabase;
+use testkit::{TestDatabase, Wait};
 
 use super::{Session, offsets, values};
 use crate::{
@@ -117,7 +117,13 @@ async fn retained_records_leave_a_time_partition_before_it_is_dropped() {
         assert!(removed.time_partitions.len() >= 8, "{removed:?}");
         assert_eq!(worker.text(ROWS).await, "2, 3, 5");
         end_delays(&mut worker).await;
-        assert_eq!(offsets(&worker.receive(9).await), [3, 2]);
+        // Under load, planning can use up the time budget of a call. The next call then returns the rest.
+        let (wait, mut jobs) = (Wait::start(), worker.receive(9).await);
+        while jobs.len() < 2 {
+            wait.pause("both retained records").await;
+            jobs.extend(worker.receive(9).await);
+        }
+        assert_eq!(offsets(&jobs), [3, 2]);
     }
 }
 
