@@ -265,16 +265,10 @@ impl Scrape {
                 .map(|(state, count)| (labels(state), count))
         });
         text.gauge(defs::QUEUE_RECORDS, records)?;
-        let ages = queues().map(|queue| {
-            ([("consumergroup", queue.group.as_str()), ("topic", &queue.topic)], queue.oldest_age.as_secs_f64())
-        });
-        text.gauge(defs::QUEUE_OLDEST_SECONDS, ages)?;
-        let series = |count: fn(&store::QueueDepth) -> u64| {
-            queues()
-                .map(move |queue| ([("consumergroup", queue.group.as_str()), ("topic", &queue.topic)], count(queue)))
-        };
-        text.gauge(defs::QUEUE_OUTBOX_RECORDS, series(|queue| queue.outbox.unsigned_abs()))?;
-        text.counter(defs::QUEUE_EXPIRED_RECORDS, series(|queue| queue.expired.unsigned_abs()))
+        let each = || queues().map(|queue| ([("consumergroup", queue.group.as_str()), ("topic", &queue.topic)], queue));
+        text.gauge(defs::QUEUE_OLDEST_SECONDS, each().map(|(labels, of)| (labels, of.oldest_age.as_secs_f64())))?;
+        text.gauge(defs::QUEUE_OUTBOX_RECORDS, each().map(|(labels, of)| (labels, of.outbox)))?;
+        text.counter(defs::QUEUE_EXPIRED_RECORDS, each().map(|(labels, of)| (labels, of.expired.unsigned_abs())))
     }
 
     /// Under the names that clients have for them, beside which those of the gateway stay what they are.
