@@ -199,7 +199,7 @@ BEGIN
             END IF;
             -- Without a queue, the offset is that of consume, of an ordinary consumer or of a start at the latest record.
             CONTINUE WHEN reader.queue_id IS NULL OR greatest(reader.cursors[stored.priority + 1], reader.committed) < stored.seq;
-            -- Behind the cursor, only a job that was passed over for its key or its priority has not been received.
+            -- A job below the cursor has been delivered, unless it is waiting for its key or its priority.
             IF NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_untried_row(reader.queue_id, stored.key, stored.seq)) THEN
                 RAISE no_data_found;
             END IF;

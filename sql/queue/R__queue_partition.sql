@@ -112,7 +112,6 @@ DECLARE
     scanned   record;
     keyed     record;
     after_seq bigint;
-    last_seq  bigint;
     is_last   boolean := false;
     has_freed boolean := false;
 BEGIN
@@ -216,8 +215,7 @@ BEGIN
             since := scanned.since;
             until := scanned.until;
             is_final := scanned.is_overdue;
-            last_seq := scanned.last_seq;
-            state.cursors[priority + 1] := last_seq;
+            state.cursors[priority + 1] := scanned.last_seq;
         END IF;
         receipt_prefix := NULL;
         IF records > 0 THEN
