@@ -14,7 +14,8 @@ LANGUAGE sql STABLE AS $$
 $$;
 
 -- step: the time at which a call stops passing over records that it cannot take
--- The call then commits its progress well before a statement timeout, and the next call continues from there.
+-- The call then commits its progress well before a statement timeout, and the next call continues from there. Planning can use up the
+-- time, so a caller checks it only after the work of 2,000 rows.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_deadline()
 RETURNS timestamptz
 LANGUAGE sql VOLATILE AS $$

@@ -86,8 +86,9 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_import_retained(
     queue __SCHEMA__.__PREFIX___kafka_queue, INOUT cursors bigint[], start_seq bigint, is_ordered boolean, deadline timestamptz)
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
-    part record;
-    seqs int8multirange;
+    part        record;
+    seqs        int8multirange;
+    is_complete boolean;
 BEGIN
     LOOP
         seqs := '{}';
@@ -103,8 +104,9 @@ BEGIN
         IF is_ordered AND NOT isempty(seqs) THEN
             PERFORM __SCHEMA__.__PREFIX___kafka_queue_add_to_keys(queue, seqs);
         END IF;
-        cursors := ARRAY(SELECT greatest(c, coalesce(upper(seqs), start_seq) - 1) FROM unnest(cursors) c);
-        EXIT WHEN isempty(seqs) OR clock_timestamp() > deadline;
+        is_complete := __SCHEMA__.__PREFIX___kafka_queue_size(seqs) < 2000;
+        cursors := ARRAY(SELECT greatest(c, CASE WHEN is_complete THEN start_seq ELSE upper(seqs) END - 1) FROM unnest(cursors) c);
+        EXIT WHEN is_complete OR clock_timestamp() > deadline;
     END LOOP;
 END
 $$;
@@ -131,6 +133,7 @@ DECLARE
     excess         int;
     allowed        int;
     has_changed    boolean;
+    passed         int := 0;
 BEGIN
     FOR p IN coalesce(lane, 0) .. coalesce(lane, 9) LOOP
         priority := p;
@@ -148,6 +151,7 @@ BEGIN
                          WHERE w.queue_id = queue.id AND w.priority = p::smallint AND w.due_at <= (SELECT clock_timestamp()) AND w.first_seq + 0 < end_seq
                          ORDER BY w.due_at, w.first_seq LIMIT least(max_records, 1000) LOOP
                 waiting := next.waiting;
+                passed := passed + CASE WHEN waiting.is_estimate THEN least(upper(waiting.seqs) - waiting.first_seq, 2000) + 20 ELSE 20 END;
                 EXIT WHEN records > 0 AND (waiting.is_estimate OR waiting.delivery_count + 1 <> delivery_count OR waiting.last_error IS DISTINCT FROM last_error);
                 IF waiting.is_estimate THEN
                     PERFORM __SCHEMA__.__PREFIX___kafka_queue_split_waiting(layout, waiting);
@@ -212,7 +216,7 @@ BEGIN
             IF records > 0 OR is_last THEN
                 RETURN NEXT;
             END IF;
-            IF is_last OR max_records <= 0 OR max_bytes <= 0 OR has_changed AND records = 0 AND clock_timestamp() > deadline THEN
+            IF is_last OR max_records <= 0 OR max_bytes <= 0 OR has_changed AND records = 0 AND passed >= 2000 AND clock_timestamp() > deadline THEN
                 RETURN;
             END IF;
             EXIT WHEN NOT has_changed;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use store::{Offset, PartitionKey, StorageFormat};
-use testkit::{TestDatabase, Wait};
+use testkit::TestDatabase;
 
 use super::{Session, offsets, values};
 use crate::{
@@ -50,7 +50,9 @@ async fn delayed_records_outlive_the_rest_of_their_topic_for_old_and_new_groups(
         assert_eq!(worker.text("SELECT delayed, ready FROM q_queues WHERE consumer_group = 'early'").await, "2 0");
         end_delays(&mut worker).await;
         for (group, expected) in [("g", "2, 3"), ("early", "2, 3"), ("late", "2, 3"), ("ordered", "2")] {
-            let received = format!(r#"SELECT "offset" FROM q_receive('{group}', 'log', 9) ORDER BY 1"#);
+            // The timeout does not apply to the running statement, but ends the call's time budget at its start.
+            let topic = "'log' || left(set_config('statement_timeout', '1', true), 0)";
+            let received = format!(r#"SELECT "offset" FROM q_receive('{group}', {topic}, 9) ORDER BY 1"#);
             assert_eq!(worker.text(&received).await, expected, "{group}");
         }
     }
@@ -117,13 +119,7 @@ async fn retained_records_leave_a_time_partition_before_it_is_dropped() {
         assert!(removed.time_partitions.len() >= 8, "{removed:?}");
         assert_eq!(worker.text(ROWS).await, "2, 3, 5");
         end_delays(&mut worker).await;
-        // Under load, planning can use up the time budget of a call. The next call then returns the rest.
-        let (wait, mut jobs) = (Wait::start(), worker.receive(9).await);
-        while jobs.len() < 2 {
-            wait.pause("both retained records").await;
-            jobs.extend(worker.receive(9).await);
-        }
-        assert_eq!(offsets(&jobs), [3, 2]);
+        assert_eq!(offsets(&worker.receive(9).await), [3, 2]);
     }
 }
 
