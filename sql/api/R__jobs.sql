@@ -185,6 +185,8 @@ BEGIN
     PERFORM __SCHEMA__.__PREFIX___kafka_authorize(NULL, stored.topic_name);
     seqs := int8multirange(int8range(stored.seq, stored.seq + 1));
     BEGIN
+        -- Transactions that cancel different jobs would otherwise lock the partitions in different orders.
+        PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key('', stored.topic_id, -3));
         -- Excludes new queues, and then the acquisitions of the existing ones.
         PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key('', stored.topic_id, stored.partition_id));
         PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(r.consumer_group, stored.topic_id, stored.partition_id))

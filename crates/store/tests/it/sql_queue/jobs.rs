@@ -163,6 +163,25 @@ async fn a_cancellation_finds_a_job_that_a_concurrent_reschedule_has_moved() {
 }
 
 #[tokio::test]
+async fn transactions_that_cancel_different_jobs_of_a_topic_do_not_deadlock() {
+    let database = TestDatabase::new().await;
+    let (mut first, mut second) = (Session::with_backlog(&database, 2, 0).await, Session::new(&database).await);
+    first.run("SELECT q_enqueue('log', '1') FROM generate_series(1, 40)").await;
+    first.drain_outbox().await;
+    let cancel = |partition: i32, offset: i32| {
+        format!("SELECT q_cancel(id) FROM q_message WHERE partition_id = {partition} AND enqueue_seq = {offset} + 1")
+    };
+    first.run(&format!("BEGIN; {}", cancel(0, 0))).await;
+    let reversed = format!("BEGIN; {}; {}; COMMIT", cancel(1, 1), cancel(0, 1));
+    let finish = async {
+        wait_for_lock_waiters(&mut database.connection().await, 1).await;
+        first.run(&format!("{}; COMMIT", cancel(1, 0))).await;
+    };
+    tokio::join!(second.run(&reversed), finish);
+    assert_eq!(first.receive(99).await.len(), 36);
+}
+
+#[tokio::test]
 async fn a_snoozed_job_has_been_received() {
     let database = TestDatabase::new().await;
     let mut worker = Session::with_backlog(&database, 1, 0).await;
