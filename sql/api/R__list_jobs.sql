@@ -24,13 +24,16 @@ BEGIN
           WHERE wanted = CASE WHEN e.until > at THEN 'running' ELSE 'ready' END LIMIT max_records)
         UNION ALL
         SELECT w.* FROM generate_series(0, 9) lane,
-               (VALUES ('ready', '-infinity'::timestamptz, at), ('ready', '294276-01-01', 'infinity'), ('delayed', '-infinity', '294276-01-01')) span(state, after, until),
+               (VALUES ('ready', '-infinity'::timestamptz, at), ('ready', '294276-01-01', 'infinity'), ('delayed', '-infinity', '294276-01-01'),
+                       ('blocked', '-infinity', 'infinity')) span(state, after, until),
                LATERAL (SELECT s.seq, lane, w.delivery_count, CASE WHEN NOT w.is_estimate THEN nullif(w.due_at, 'infinity') END, NULL::timestamptz, w.last_error,
                                w.key_hash IS NOT NULL AND (w.due_at = 'infinity' OR s.seq > w.first_seq)
                           FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w
                                  WHERE w.queue_id = queue.id AND w.priority = lane::smallint AND w.due_at <= span.until
                                    AND w.due_at > CASE wanted WHEN 'delayed' THEN at ELSE span.after END
-                                 ORDER BY w.due_at, w.first_seq LIMIT max_records) w, __SCHEMA__.__PREFIX___kafka_queue_seqs(w.seqs) s LIMIT max_records) w
+                                   AND (wanted <> 'blocked' OR w.key_hash IS NOT NULL AND (w.due_at = 'infinity' OR upper(w.seqs) > w.first_seq + 1))
+                                 ORDER BY w.due_at, w.first_seq LIMIT max_records) w, __SCHEMA__.__PREFIX___kafka_queue_seqs(w.seqs) s
+                         WHERE wanted <> 'blocked' OR w.due_at = 'infinity' OR s.seq > w.first_seq LIMIT max_records) w
          WHERE span.state = wanted
         UNION ALL
         (SELECT k.seq, k.priority, 0, NULL, NULL, NULL, false FROM __SCHEMA__.__PREFIX___kafka_queue_retained_backlog(topic, partition, queue.cursors) k
@@ -128,8 +131,8 @@ DECLARE
 BEGIN
     PERFORM __SCHEMA__.__PREFIX___kafka_authorize(consumer_group, topic);
     PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_reader(consumer_group, topic, topic_id IS NOT NULL, max_records);
-    IF state NOT IN ('running', 'ready', 'delayed', 'outbox') THEN
-        RAISE EXCEPTION 'state must be running, ready, delayed, outbox or NULL, not "%"', state USING ERRCODE = 'invalid_parameter_value';
+    IF state NOT IN ('running', 'ready', 'blocked', 'delayed', 'outbox') THEN
+        RAISE EXCEPTION 'state must be running, ready, blocked, delayed, outbox or NULL, not "%"', state USING ERRCODE = 'invalid_parameter_value';
     END IF;
     RETURN topic_id;
 END

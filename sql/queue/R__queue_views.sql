@@ -203,4 +203,7 @@ SELECT d.consumer_group, d.topic_name AS topic,
 -- step: queues
 -- Counts the records that a SQL worker can see. oldest_age is the time for which the oldest ready record has been due.
 CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___queues AS
-SELECT d.consumer_group, d.topic, d.ready, d.in_flight, d.delayed, d.dead, d.oldest_age, d.outbox, d.expired FROM __SCHEMA__.__PREFIX___kafka_queue_depth d;
+SELECT d.consumer_group, d.topic, d.ready, d.in_flight, d.delayed, d.dead, d.oldest_age, d.outbox, d.expired,
+       EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_config c WHERE c.resource_type = 'group' AND c.resource_name = d.consumer_group
+                  AND string_to_array(replace(c.configs->>'pgqueue.paused.topics', ' ', ''), ',') && ARRAY['*', d.topic::text]) AS paused
+  FROM __SCHEMA__.__PREFIX___kafka_queue_depth d;

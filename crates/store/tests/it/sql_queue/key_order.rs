@@ -36,7 +36,10 @@ async fn a_key_waits_for_its_retry_and_delays_no_other_key() {
     worker.ack(&first[1..2]).await;
     assert_eq!(worker.text("SELECT q_kafka_queue_has_ready('g', 1)").await, "t");
     assert_eq!(offsets(&worker.receive(10).await), [5]);
-    assert_eq!(worker.text(r#"SELECT state, "offset" FROM q_jobs('g', 'log', 'ready')"#).await, "blocked 1, blocked 6");
+    for state in ["ready", "blocked"] {
+        let listed = format!(r#"SELECT state, "offset" FROM q_jobs('g', 'log', '{state}')"#);
+        assert_eq!(worker.text(&listed).await, "blocked 1, blocked 6", "{state}");
+    }
     worker.run("UPDATE q_kafka_queue_waiting SET due_at = now() WHERE isfinite(due_at)").await;
     assert_eq!(offsets(&worker.receive_for(10, EXPIRED).await), [0]);
     let retried = worker.receive(10).await;

@@ -65,6 +65,7 @@ async fn the_list_has_the_jobs_of_every_state() {
     let expected = "running 0 0 t t, ready 1 1 t , delayed  7 f , delayed 2 0 t , outbox  8 f ";
     assert_eq!(worker.text(&format!("{listed}('g', 'log')")).await, expected);
     assert_eq!(worker.text(&format!("{listed}('g', 'log', 'delayed', 1)")).await, "delayed  7 f ");
+    assert_eq!(worker.text("SELECT count(*) FROM q_jobs('g', 'log', 'blocked')").await, "0");
     assert_eq!(worker.text("SELECT ready, in_flight, delayed, outbox FROM q_queues").await, "1 1 2 1");
     for (call, argument) in
         [("'g', 'log', 'done'", "state"), ("'g', 'log', NULL, 0", "max_records"), ("'g', 'x'", "topic")]
@@ -82,6 +83,7 @@ async fn a_pause_stops_the_next_call_and_leaves_other_topics() {
         worker.configure(&format!(r#"{{"pgqueue.paused.topics": "{topics}"}}"#)).await;
         assert_eq!(worker.text("SELECT q_kafka_queue_has_ready('g', 1)::int").await, received.to_string());
         assert_eq!(worker.receive(1).await.len(), received, "{topics}");
+        assert_eq!(worker.text("SELECT (NOT paused)::int FROM q_queues").await, received.to_string());
     }
     worker.configure(r#"{"pgqueue.paused.topics": "*"}"#).await;
     let acquire = "SELECT count(*) FROM q_kafka_share_acquire('g', 'm', 1, '{0}', 1, 999, 60000, 99, false, false)";
