@@ -53,6 +53,7 @@ BEGIN
         target record;
         state  record;
         log    record;
+        tried  tid;
     BEGIN
         EXIT fast_path WHEN (current_setting('transaction_isolation') = 'read committed' AND max_records > 0
             AND visibility_timeout > '0' AND visibility_timeout <= '100 years') IS NOT TRUE;
@@ -63,53 +64,68 @@ BEGIN
         IF target.has_restrictions THEN
             PERFORM __SCHEMA__.__PREFIX___kafka_authorize(consumer_group, topic);
         END IF;
-        "partition" := __SCHEMA__.__PREFIX___kafka_queue_free_partition(consumer_group, target.id, target.partition_count, NULL);
-        state := __SCHEMA__.__PREFIX___kafka_queue_fast_state(consumer_group, target.id, target.partition_count, target.has_hidden_rows, "partition", true);
-        EXIT fast_path WHEN state.queue_id IS NULL;
-        IF state.band_times IS NOT NULL THEN
-            RETURN QUERY
-            SELECT r.receipt, "partition", r.seq - 1, r.key, r.value, r.headers, r.priority, 1
-              FROM __SCHEMA__.__PREFIX___kafka_queue_fast_priorities($1, target.id, "partition", state.location,
-                       ROW(state.queue_id, NULL, state.version, state.last_delivery, NULL, NULL, NULL, NULL, state.cursors, state.deliveries, state.band_times), $3, $4) r;
-            EXIT fast_path WHEN NOT FOUND;
-            RETURN;
-        ELSIF state.is_ordered THEN
-            -- The general path, which fetches the remaining records, would take these back.
-            EXIT fast_path WHEN visibility_timeout < '1 second';
-            log := __SCHEMA__.__PREFIX___kafka_queue_log(target.id, "partition", true);
-            FOR delivery IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_take($1, log.layout, NULL, log.end_seq, $3, 9223372036854775807, $4, NULL, NULL, true, false, true, true,
-                                                            __SCHEMA__.__PREFIX___kafka_queue_deadline(), false) LOOP
-                IF delivery.records > 0 THEN
-                    RETURN QUERY
-                    SELECT delivery.receipt_prefix || r.seq, "partition", r.seq - 1, r.key, r.value, r.headers, delivery.priority, delivery.delivery_count
-                      FROM __SCHEMA__.__PREFIX___kafka_queue_records_between(target.id, "partition", delivery.seqs, delivery.since, delivery.until) r;
-                    received := received + delivery.records;
-                END IF;
-                IF delivery.is_final OR received = max_records THEN
+        -- Another worker can take the chosen partition first. Choosing again costs much less than the general path.
+        FOR attempt IN 1 .. 3 LOOP
+            "partition" := __SCHEMA__.__PREFIX___kafka_queue_free_partition(consumer_group, target.id, target.partition_count, NULL);
+            state := __SCHEMA__.__PREFIX___kafka_queue_fast_state(consumer_group, target.id, target.partition_count, target.has_hidden_rows, "partition", true);
+            EXIT fast_path WHEN state.queue_id IS NULL OR state.location = tried;
+            IF state.band_times IS NOT NULL THEN
+                RETURN QUERY
+                SELECT r.receipt, "partition", r.seq - 1, r.key, r.value, r.headers, r.priority, 1
+                  FROM __SCHEMA__.__PREFIX___kafka_queue_fast_priorities($1, target.id, "partition", state.location,
+                           ROW(state.queue_id, NULL, state.version, state.last_delivery, NULL, NULL, NULL, NULL, state.cursors, state.deliveries, state.band_times), $3, $4) r;
+                IF FOUND THEN
                     RETURN;
                 END IF;
-            END LOOP;
-            max_records := max_records - received;
-            EXIT fast_path;
-        ELSIF max_records = 1 THEN
-            SELECT r.seq - 1, r.key, r.value, r.headers, 5, 1 INTO "offset", key, value, headers, priority, delivery_count
-              FROM __SCHEMA__.__PREFIX___kafka_queue_plain_records(target.id, "partition", state.after_seq, 1) r WHERE r.is_plain;
-            EXIT fast_path WHEN NOT FOUND;
-            receipt := __SCHEMA__.__PREFIX___kafka_queue_fast_take(consumer_group, target.id, "partition", state, "offset" + 1, visibility_timeout, NULL) || "offset" + 1;
-            EXIT fast_path WHEN receipt IS NULL;
-            RETURN NEXT;
-            RETURN;
-        END IF;
-        RETURN QUERY
-        WITH records AS MATERIALIZED (
-            SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_plain_records(target.id, "partition", state.after_seq, max_records)
-        ), delivered AS MATERIALIZED (
-            SELECT CASE WHEN bool_and(r.is_plain) AND max(r.seq) = state.after_seq + count(*)
-                        THEN __SCHEMA__.__PREFIX___kafka_queue_fast_take($1, target.id, "partition", state, max(r.seq), $4, NULL) END AS prefix
-              FROM records r
-        )
-        SELECT d.prefix || r.seq, "partition", r.seq - 1, r.key, r.value, r.headers, 5, 1 FROM delivered d, records r WHERE d.prefix IS NOT NULL;
-        GET DIAGNOSTICS received = ROW_COUNT;
+            ELSIF state.is_ordered THEN
+                -- The general path, which fetches the remaining records, would take these back.
+                EXIT fast_path WHEN visibility_timeout < '1 second';
+                delivery := __SCHEMA__.__PREFIX___kafka_queue_fast_take_keys(consumer_group, target.id, "partition", state, max_records, visibility_timeout);
+                IF delivery.records > 0 THEN
+                    RETURN QUERY
+                    SELECT delivery.receipt_prefix || r.seq, "partition", r.seq - 1, r.key, r.value, r.headers, 5, 1
+                      FROM __SCHEMA__.__PREFIX___kafka_queue_plain_records(target.id, "partition", state.after_seq, delivery.records) r WHERE r.is_plain;
+                    received := delivery.records;
+                ELSIF delivery.records IS NULL THEN
+                    log := __SCHEMA__.__PREFIX___kafka_queue_log(target.id, "partition", true);
+                    FOR delivery IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_take($1, log.layout, NULL, log.end_seq, $3, 9223372036854775807, $4, NULL, NULL, true, false, true, true,
+                                                                    __SCHEMA__.__PREFIX___kafka_queue_deadline(), false) LOOP
+                        IF delivery.records > 0 THEN
+                            RETURN QUERY
+                            SELECT delivery.receipt_prefix || r.seq, "partition", r.seq - 1, r.key, r.value, r.headers, delivery.priority, delivery.delivery_count
+                              FROM __SCHEMA__.__PREFIX___kafka_queue_records_between(target.id, "partition", delivery.seqs, delivery.since, delivery.until) r;
+                            received := received + delivery.records;
+                        END IF;
+                        IF delivery.is_final THEN
+                            RETURN;
+                        END IF;
+                    END LOOP;
+                    EXIT;
+                END IF;
+            ELSIF max_records = 1 THEN
+                SELECT r.seq - 1, r.key, r.value, r.headers, 5, 1 INTO "offset", key, value, headers, priority, delivery_count
+                  FROM __SCHEMA__.__PREFIX___kafka_queue_plain_records(target.id, "partition", state.after_seq, 1) r WHERE r.is_plain;
+                EXIT fast_path WHEN NOT FOUND;
+                receipt := __SCHEMA__.__PREFIX___kafka_queue_fast_take(consumer_group, target.id, "partition", state, "offset" + 1, visibility_timeout, NULL) || "offset" + 1;
+                IF receipt IS NOT NULL THEN
+                    RETURN NEXT;
+                    RETURN;
+                END IF;
+            ELSE
+                RETURN QUERY
+                WITH records AS MATERIALIZED (
+                    SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_plain_records(target.id, "partition", state.after_seq, max_records)
+                ), delivered AS MATERIALIZED (
+                    SELECT CASE WHEN bool_and(r.is_plain) AND max(r.seq) = state.after_seq + count(*)
+                                THEN __SCHEMA__.__PREFIX___kafka_queue_fast_take($1, target.id, "partition", state, max(r.seq), $4, NULL) END AS prefix
+                      FROM records r
+                )
+                SELECT d.prefix || r.seq, "partition", r.seq - 1, r.key, r.value, r.headers, 5, 1 FROM delivered d, records r WHERE d.prefix IS NOT NULL;
+                GET DIAGNOSTICS received = ROW_COUNT;
+            END IF;
+            EXIT WHEN received > 0;
+            tried := state.location;
+        END LOOP;
         IF received = max_records THEN
             RETURN;
         END IF;

@@ -31,7 +31,8 @@ $$;
 
 -- step: reading a queue for the fast path
 -- queue_id is NULL if the general path is needed. has_hidden_rows is whether the topic has batch rows or aborted records. Only a SQL
--- worker gets a queue that is_ordered by key, or that has band_times because other priorities have a backlog.
+-- worker gets a queue that is_ordered by key, or that has band_times because other priorities have a backlog. An ordered queue
+-- has no deliveries if it has waiting records.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_fast_state(grp text, topic bigint, partition_count int, has_hidden_rows boolean, partition int, is_worker boolean,
     OUT queue_id bigint, OUT location tid, OUT version bigint, OUT after_seq bigint, OUT last_delivery bigint, OUT deliveries bigint[],
     OUT locked_records int, OUT cursors bigint[], OUT band_times float8[], OUT is_ordered boolean)
@@ -62,7 +63,7 @@ BEGIN
             queue_id := NULL;
             RETURN;
         END IF;
-        listed := '{}';
+        listed := CASE WHEN until IS NULL THEN listed END;
     END IF;
     IF band_times IS NULL THEN
         -- The general path found no ready record of another priority, so only the recent time partitions are searched for one.
@@ -78,6 +79,9 @@ BEGIN
                 RETURN;
             END IF;
         END IF;
+    END IF;
+    IF listed IS NULL THEN
+        RETURN;
     END IF;
     deliveries := '{}';
     locked_records := 0;
@@ -142,5 +146,55 @@ BEGIN
      WHERE s.ctid = state.location AND s.queue_id + 0 = state.queue_id AND s.version = state.version;
     RETURN CASE WHEN FOUND THEN __SCHEMA__.__PREFIX___kafka_queue_deliver(
         state.queue_id, delivery_id, int8multirange(int8range(state.after_seq + 1, last_seq + 1)), records, 5, 1, lock_time, member, NULL, NULL, NULL) END;
+END
+$$;
+
+-- step: delivering the next records of a queue that orders by key
+-- It applies if no record is waiting, and the records have different keys that are all free. Otherwise records is NULL. It is 0 if the
+-- partition has no recent backlog, or if the queue is locked or has changed since kafka_queue_fast_state returned state.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_fast_take_keys(grp text, topic bigint, partition int, state record, max_records int, lock_time interval,
+    OUT receipt_prefix text, OUT records int)
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    new_id CONSTANT bigint := greatest(state.last_delivery + 1, (date_part('epoch', clock_timestamp()) * 1e6)::bigint);
+    next   record;
+BEGIN
+    IF state.deliveries IS NULL OR state.after_seq <> ANY (state.cursors) THEN
+        RETURN;
+    END IF;
+    SELECT count(*)::int AS records, bool_and(m.is_plain) AND max(m.seq) = state.after_seq + count(*) AS is_plain,
+           array_agg(m.seq) FILTER (WHERE m.has_key) AS seqs, array_agg(__SCHEMA__.__PREFIX___kafka_queue_key_hash(m.routing_key)) FILTER (WHERE m.has_key) AS hashes
+      INTO next
+      FROM (SELECT m.enqueue_seq AS seq, m.routing_key, coalesce(m.kafka_flags & {FLAG_NULL_KEY}, 0) = 0 AS has_key,
+                   m.priority + 0 = 5 AND __SCHEMA__.__PREFIX___kafka_queue_is_plain(m.payload_compression, m.kafka_deliver_at, m.headers) AS is_plain
+              FROM __SCHEMA__.__PREFIX___message m
+             WHERE m.topic_id = topic AND m.partition_id = partition AND m.enqueue_seq > state.after_seq AND m.enqueue_seq <= state.after_seq + max_records
+               AND m.enqueued_at BETWEEN __SCHEMA__.__PREFIX___kafka_queue_recent_start() AND statement_timestamp()
+             ORDER BY m.enqueue_seq) m;
+    IF NOT next.is_plain THEN
+        RETURN;
+    ELSIF next.records = 0 OR NOT pg_try_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, partition)) THEN
+        records := 0;
+        RETURN;
+    END IF;
+    -- A delivery that state omits was settled before this statement, which therefore sees the waiting rows of its released records.
+    PERFORM FROM (SELECT unnest(next.hashes) AS hash
+                  UNION ALL
+                  SELECT unnest(k.key_hashes) FROM __SCHEMA__.__PREFIX___kafka_queue_key k WHERE k.queue_id = state.queue_id AND k.delivery_id = ANY (state.deliveries)) busy
+     HAVING count(*) = count(DISTINCT busy.hash)
+        AND (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = state.queue_id ORDER BY w.first_seq DESC LIMIT 1) IS NULL;
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+    UPDATE __SCHEMA__.__PREFIX___kafka_queue_state s
+       SET version = s.version + 1, generation = (s.version + 1) / 16, last_delivery = new_id, is_dirty = true,
+           cursors = array_fill(state.after_seq + next.records, ARRAY[10]), deliveries = state.deliveries || new_id
+     WHERE s.ctid = state.location AND s.queue_id + 0 = state.queue_id AND s.version = state.version;
+    records := next.records * FOUND::int;
+    IF FOUND THEN
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_key k WHERE k.queue_id = state.queue_id AND k.delivery_id <> ALL (state.deliveries);
+        receipt_prefix := __SCHEMA__.__PREFIX___kafka_queue_deliver(state.queue_id, new_id, int8multirange(int8range(state.after_seq + 1, state.after_seq + records + 1)), records,
+            5, 1, lock_time, NULL, NULL, next.seqs, next.hashes);
+    END IF;
 END
 $$;

@@ -65,6 +65,10 @@ BEGIN
             RETURN;
         END IF;
     END IF;
+    -- The partition has a backlog, and without its lock another worker could take the records while they are read.
+    IF NOT pg_try_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, partition)) THEN
+        RETURN;
+    END IF;
     bands := __SCHEMA__.__PREFIX___kafka_queue_bands(seen.topic);
     IF cardinality(state.band_times) <> cardinality(bands.masks) THEN
         state.band_times := array_fill(0::float8, ARRAY[cardinality(bands.masks)]);

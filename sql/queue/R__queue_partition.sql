@@ -25,7 +25,9 @@ BEGIN
     start_seq := log.start_seq;
     end_seq := log.end_seq;
     layout := log.layout;
-    SELECT c.queue_id, c.cursors, c.committed, c.deliveries INTO seen FROM __SCHEMA__.__PREFIX___kafka_queue_cursors(grp, topic, partition) c
+    SELECT c.queue_id, c.cursors, c.committed, c.deliveries,
+           (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = c.queue_id ORDER BY w.first_seq DESC LIMIT 1) IS NOT NULL AS has_waiting
+      INTO seen FROM __SCHEMA__.__PREFIX___kafka_queue_cursors(grp, topic, partition) c
      WHERE NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_owner(grp, topic, partition));
     IF NOT FOUND THEN
         RETURN;
@@ -34,18 +36,18 @@ BEGIN
     IF lanes > 0 AND priorities IS NULL THEN
         RETURN;
     END IF;
-    SELECT bit_or(1 << ready.priority) INTO others FROM (
-        SELECT p AS priority FROM generate_series(0, 9) p
-         WHERE (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = seen.queue_id ORDER BY w.first_seq DESC LIMIT 1) IS NOT NULL
-           AND (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_due(seen.queue_id, p, at) w LIMIT 1) IS NOT NULL
-        UNION ALL
-        SELECT d.priority FROM __SCHEMA__.__PREFIX___kafka_queue_deliveries(seen.queue_id, seen.deliveries) d
-         WHERE d.locked_until <= at AND NOT isempty(__SCHEMA__.__PREFIX___kafka_queue_expired(d, at))) ready;
-    IF others IS NULL AND lanes = 0 THEN
+    IF seen.has_waiting OR seen.deliveries <> '{}' THEN
+        SELECT bit_or(1 << ready.priority) INTO others FROM (
+            SELECT p AS priority FROM generate_series(0, 9) p
+             WHERE seen.has_waiting AND (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_due(seen.queue_id, p, at) w LIMIT 1) IS NOT NULL
+            UNION ALL
+            SELECT d.priority FROM __SCHEMA__.__PREFIX___kafka_queue_deliveries(seen.queue_id, seen.deliveries) d
+             WHERE d.locked_until <= at AND NOT isempty(__SCHEMA__.__PREFIX___kafka_queue_expired(d, at))) ready;
+    END IF;
+    IF others IS NULL AND lanes = 0 AND (seen.has_waiting OR start_seq - 1 > ANY (seen.cursors)) THEN
         -- An acquisition must free keys, import retained records or follow a changed offset before it knows whether any record is ready.
         SELECT 32 INTO others
-         WHERE EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_settled_keys(seen.queue_id))
-               AND (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = seen.queue_id ORDER BY w.first_seq DESC LIMIT 1) IS NOT NULL
+         WHERE seen.has_waiting AND EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_settled_keys(seen.queue_id))
             OR (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = seen.queue_id AND w.first_seq >= start_seq ORDER BY w.first_seq LIMIT 1) <= seen.committed
             OR start_seq - 1 > ANY (seen.cursors) AND (SELECT k.seq FROM __SCHEMA__.__PREFIX___kafka_queue_retained_backlog(topic, partition, seen.cursors) k LIMIT 1) IS NOT NULL;
     END IF;

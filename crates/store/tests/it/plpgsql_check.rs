@@ -8,13 +8,13 @@ const FINDINGS: &str = include_str!("sql/plpgsql_check.sql");
 
 /// The extension cannot follow a parameter of type `record`, so it checks a copy with the row type that callers pass.
 const TYPE_RECORD_PARAMETER: &str = "DO $$
-    DECLARE
-        definition CONSTANT text := pg_get_functiondef('queue.metadata_queue_kafka_queue_fast_take'::regproc);
     BEGIN
         EXECUTE (SELECT format('CREATE TYPE fast_state AS (%s)', string_agg(a.name || ' ' || a.type::regtype, ', '))
                    FROM pg_proc p, unnest(p.proargnames, p.proallargtypes, p.proargmodes) a(name, type, mode)
                   WHERE p.oid = 'queue.metadata_queue_kafka_queue_fast_state'::regproc AND a.mode = 'o');
-        EXECUTE replace(replace(definition, 'state record', 'state public.fast_state'), 'fast_take(', 'fast_take_typed(');
+        EXECUTE (SELECT string_agg(replace(replace(pg_get_functiondef(p.oid), 'state record', 'state public.fast_state'),
+                                           p.proname || '(', p.proname || '_typed('), ';')
+                   FROM pg_proc p WHERE pg_get_function_arguments(p.oid) LIKE '%state record%');
     END $$";
 
 const FAULTY: &str = "CREATE FUNCTION queue.faulty() RETURNS void LANGUAGE plpgsql AS $$

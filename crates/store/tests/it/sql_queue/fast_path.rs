@@ -2,7 +2,7 @@
 
 use testkit::TestDatabase;
 
-use super::Session;
+use super::{Session, offsets};
 
 /// Starts the group on two partitions with `records` each. Afterwards each queue has delivered and accepted offset 0, and
 /// is eligible for the fast path however slowly the test runs.
@@ -123,6 +123,26 @@ async fn the_holder_of_a_lock_uses_the_fast_path_while_others_wait() {
         assert_eq!(calls(&mut holder, "kafka_wait_for_lock").await, "0");
         holder.run("COMMIT").await;
     });
+}
+
+#[tokio::test]
+async fn free_keys_are_delivered_by_the_fast_path_and_busy_keys_are_not() {
+    let database = TestDatabase::new().await;
+    let mut worker = Session::with_backlog(&database, 1, 0).await;
+    worker.configure(r#"{"pgqueue.order": "key"}"#).await;
+    worker.run("SELECT q_send_text('log', nullif(k, '-'), k) FROM string_to_table('aab--acdcebe', NULL) k").await;
+    worker.drain_outbox().await;
+    let jobs = worker.receive(1).await;
+    worker.ack(&jobs).await;
+    worker.run("UPDATE q_kafka_queue_state SET published_at = now() + interval '1 hour'").await;
+    let mut other = Session::new(&database).await;
+    other.run("SET track_functions = 'pl'; BEGIN").await;
+    let jobs = other.receive(4).await;
+    assert_eq!((offsets(&jobs), calls(&mut other, "kafka_queue_take").await), (vec![1, 2, 3, 4], "0".into()));
+    other.run("COMMIT").await;
+    assert_eq!(offsets(&worker.receive(2).await), [6, 7], "a is in flight");
+    assert_eq!(worker.settle("nack($1, '1 hour')", &jobs).await, Ok(4));
+    assert_eq!(offsets(&worker.receive(9).await), [9], "b waits for its retry, and c and e are in flight");
 }
 
 #[tokio::test]
