@@ -61,7 +61,7 @@ def job_features(run: Run, sizes: Sizes) -> list[str]:
         `enqueue` with `run_at`. The other half come from `send_text` with `delay` and precede the backlog, so the workers pass over them
         once, mostly during the warm-up.""",
         f"""**Order by key.** The jobs have {KEYS:,} keys. The run fails if a job is received before or together with its key's previous
-        job. A worker sleeps for 10 ms after an empty call.""",
+        job. After an empty call, a worker sleeps for 250 ms, which is the delay of the notification that a key is free.""",
         f"""**Hot key.** One more key has 90% of the backlog. Its jobs run one at a time, so there are two measurements. At {PER_CALL} per
         call, only the jobs of the other keys count. Those in the hot key's partition can finish later than the rest: from round 1 until
         the last of them, the average was {number(run['extra']['other_keys_per_s'])} jobs per second. At one per call, all jobs count. The

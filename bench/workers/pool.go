@@ -77,7 +77,10 @@ func (pool *pool) start(running context.Context, perCall int, idle time.Duration
 			for running.Err() == nil {
 				worker.work(running, perCall, func(ids []int) {
 					if len(ids) == 0 {
-						time.Sleep(idle)
+						select {
+						case <-time.After(idle):
+						case <-running.Done():
+						}
 					} else {
 						report(pool.record(ids))
 					}
@@ -96,8 +99,8 @@ func (pool *pool) take(count, perCall int) result {
 	defer stop()
 	var idle time.Duration
 	if isKeyed() {
-		// Workers that find only busy keys would otherwise take the CPU from the others.
-		idle = pollInterval
+		// A worker that finds only busy keys would wait about this long for a notification.
+		idle = 250 * time.Millisecond
 	}
 	pool.start(running, perCall, idle, func(total int) {
 		if total >= received+count {
