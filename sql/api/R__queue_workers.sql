@@ -44,16 +44,20 @@ SET jit = off
 AS $$
 #variable_conflict use_column
 DECLARE
-    source   record;
-    delivery record;
-    received int := 0;
+    source     record;
+    delivery   record;
+    received   int := 0;
+    partitions int[];
 BEGIN
     <<fast_path>>
     DECLARE
-        target record;
-        state  record;
-        log    record;
-        tried  tid;
+        target   record;
+        state    record;
+        log      record;
+        active   record;
+        taken    int;
+        is_retry boolean;
+        may_wait boolean := true;
     BEGIN
         EXIT fast_path WHEN (current_setting('transaction_isolation') = 'read committed' AND max_records > 0
             AND visibility_timeout > '0' AND visibility_timeout <= '100 years') IS NOT TRUE;
@@ -64,29 +68,31 @@ BEGIN
         IF target.has_restrictions THEN
             PERFORM __SCHEMA__.__PREFIX___kafka_authorize(consumer_group, topic);
         END IF;
-        -- Another worker can take the chosen partition first. Choosing again costs much less than the general path.
-        FOR attempt IN 1 .. 3 LOOP
-            "partition" := __SCHEMA__.__PREFIX___kafka_queue_free_partition(consumer_group, target.id, target.partition_count, NULL);
+        -- Tries any partition, and then those that may have records. Waiting for a second one of them could deadlock.
+        LOOP
+            "partition" := CASE WHEN may_wait THEN __SCHEMA__.__PREFIX___kafka_queue_free_partition(consumer_group, target.id, target.partition_count, partitions) ELSE partitions[1] END;
             state := __SCHEMA__.__PREFIX___kafka_queue_fast_state(consumer_group, target.id, target.partition_count, target.has_hidden_rows, "partition", true);
-            EXIT fast_path WHEN state.queue_id IS NULL OR state.location = tried;
-            IF state.band_times IS NOT NULL THEN
+            IF state.queue_id IS NULL THEN
+                taken := 0;
+            ELSIF state.band_times IS NOT NULL THEN
                 RETURN QUERY
                 SELECT r.receipt, "partition", r.seq - 1, r.key, r.value, r.headers, r.priority, 1
                   FROM __SCHEMA__.__PREFIX___kafka_queue_fast_priorities($1, target.id, "partition", state.location,
                            ROW(state.queue_id, NULL, state.version, state.last_delivery, NULL, NULL, NULL, NULL, state.cursors, state.deliveries, state.band_times), $3, $4) r;
-                IF FOUND THEN
-                    RETURN;
-                END IF;
+                GET DIAGNOSTICS taken = ROW_COUNT;
+                -- Another worker may have locked the partition first.
+                is_retry := taken = 0 AND is_retry IS NULL;
+                CONTINUE WHEN is_retry;
             ELSIF state.is_ordered THEN
                 -- The general path, which fetches the remaining records, would take these back.
-                EXIT fast_path WHEN visibility_timeout < '1 second';
+                EXIT WHEN visibility_timeout < '1 second';
                 delivery := __SCHEMA__.__PREFIX___kafka_queue_fast_take_keys(consumer_group, target.id, "partition", state, max_records, visibility_timeout);
-                IF delivery.records > 0 THEN
+                taken := coalesce(delivery.records, 0);
+                IF taken > 0 THEN
                     RETURN QUERY
                     SELECT delivery.receipt_prefix || r.seq, "partition", r.seq - 1, r.key, r.value, r.headers, 5, 1
-                      FROM __SCHEMA__.__PREFIX___kafka_queue_plain_records(target.id, "partition", state.after_seq, delivery.records) r WHERE r.is_plain;
-                    received := delivery.records;
-                ELSIF delivery.records IS NULL THEN
+                      FROM __SCHEMA__.__PREFIX___kafka_queue_plain_records(target.id, "partition", state.after_seq, taken) r WHERE r.is_plain;
+                ELSIF delivery.records IS NULL AND partitions IS NULL THEN
                     log := __SCHEMA__.__PREFIX___kafka_queue_log(target.id, "partition", true);
                     FOR delivery IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_take($1, log.layout, NULL, log.end_seq, $3, 9223372036854775807, $4, NULL, NULL, true, false, true, true,
                                                                     __SCHEMA__.__PREFIX___kafka_queue_deadline(), false) LOOP
@@ -94,23 +100,22 @@ BEGIN
                             RETURN QUERY
                             SELECT delivery.receipt_prefix || r.seq, "partition", r.seq - 1, r.key, r.value, r.headers, delivery.priority, delivery.delivery_count
                               FROM __SCHEMA__.__PREFIX___kafka_queue_records_between(target.id, "partition", delivery.seqs, delivery.since, delivery.until) r;
-                            received := received + delivery.records;
+                            taken := taken + delivery.records;
                         END IF;
                         IF delivery.is_final THEN
                             RETURN;
                         END IF;
                     END LOOP;
-                    EXIT;
                 END IF;
             ELSIF max_records = 1 THEN
                 SELECT r.seq - 1, r.key, r.value, r.headers, 5, 1 INTO "offset", key, value, headers, priority, delivery_count
                   FROM __SCHEMA__.__PREFIX___kafka_queue_plain_records(target.id, "partition", state.after_seq, 1) r WHERE r.is_plain;
-                EXIT fast_path WHEN NOT FOUND;
-                receipt := __SCHEMA__.__PREFIX___kafka_queue_fast_take(consumer_group, target.id, "partition", state, "offset" + 1, visibility_timeout, NULL) || "offset" + 1;
+                receipt := CASE WHEN FOUND THEN __SCHEMA__.__PREFIX___kafka_queue_fast_take(consumer_group, target.id, "partition", state, "offset" + 1, visibility_timeout, NULL) || "offset" + 1 END;
                 IF receipt IS NOT NULL THEN
                     RETURN NEXT;
                     RETURN;
                 END IF;
+                taken := 0;
             ELSE
                 RETURN QUERY
                 WITH records AS MATERIALIZED (
@@ -121,18 +126,37 @@ BEGIN
                       FROM records r
                 )
                 SELECT d.prefix || r.seq, "partition", r.seq - 1, r.key, r.value, r.headers, 5, 1 FROM delivered d, records r WHERE d.prefix IS NOT NULL;
-                GET DIAGNOSTICS received = ROW_COUNT;
+                GET DIAGNOSTICS taken = ROW_COUNT;
             END IF;
-            EXIT WHEN received > 0;
-            tried := state.location;
+            IF taken = max_records THEN
+                RETURN;
+            END IF;
+            received := received + taken;
+            max_records := max_records - taken;
+            IF partitions IS NULL THEN
+                EXIT WHEN "partition" IS NULL;
+                active := __SCHEMA__.__PREFIX___kafka_queue_active_partitions(consumer_group, target.id, target.partition_count, "partition", max_records);
+                partitions := active.partitions;
+                EXIT WHEN partitions IS NULL OR state.queue_id IS NULL AND "partition" = partitions[1];
+                may_wait := received = 0;
+            ELSE
+                IF state.after_seq + taken < active.last_seqs[array_position(active.partitions, "partition")] IS NOT FALSE THEN
+                    EXIT WHEN __SCHEMA__.__PREFIX___kafka_queue_is_free(__SCHEMA__.__PREFIX___kafka_queue_lock_key(consumer_group, target.id, "partition"));
+                END IF;
+                partitions := array_remove(partitions, "partition");
+                may_wait := false;
+            END IF;
+            IF partitions = '{}' AND active.is_complete THEN
+                RETURN;
+            END IF;
+            EXIT WHEN partitions = '{}';
         END LOOP;
-        IF received = max_records THEN
-            RETURN;
+        IF partitions IS NOT NULL THEN
+            partitions := CASE WHEN active.is_complete THEN partitions END;
         END IF;
-        max_records := max_records - received;
     END;
     PERFORM __SCHEMA__.__PREFIX___kafka_authorize(consumer_group, topic);
-    SELECT t AS topic, ARRAY(SELECT generate_series(0, t.partition_count - 1)) AS partitions,
+    SELECT t AS topic, coalesce(partitions, ARRAY(SELECT generate_series(0, t.partition_count - 1))) AS partitions,
            EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = $1 AND q.topic_id = t.id AND q.partition_id = -1) AS is_registered
       INTO source FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = $2 AND t.kafka_deleted_at IS NULL;
     IF (source.is_registered AND max_records > 0 AND visibility_timeout > '0' AND visibility_timeout <= '100 years') IS NOT TRUE THEN

@@ -4,6 +4,14 @@
 -- or expired, and the general path ran within the last second. Most of its cost is the start-up of plan nodes, so it uses small
 -- statements without joins, and expressions that PL/pgSQL evaluates without a plan.
 
+-- step: whether no other transaction has a lock
+-- The shared test fails for a lock of this transaction if other transactions wait for it.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_is_free(lock_key bigint)
+RETURNS boolean
+LANGUAGE sql VOLATILE AS $$
+    SELECT CASE WHEN pg_try_advisory_lock_shared($1) THEN pg_advisory_unlock_shared($1) WHEN pg_try_advisory_lock($1) THEN pg_advisory_unlock($1) ELSE false END
+$$;
+
 -- step: choosing a partition that no other transaction has locked
 -- If all are locked, waits briefly for one and returns it with its lock, or NULL after the timeout. A NULL partitions means all.
 -- The order is that of the general path, which thus visits the queue for which the fast path has failed.
@@ -19,9 +27,7 @@ BEGIN
     FOR i IN 0 .. candidates - 1 LOOP
         partition := coalesce(partitions[(rotation + i) % candidates + 1], (rotation + i) % candidates);
         lock_key := __SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, partition);
-        -- These locks are only tests. The shared one fails for a lock of this transaction if other transactions wait for it.
-        IF (CASE WHEN pg_try_advisory_lock_shared(lock_key) THEN pg_advisory_unlock_shared(lock_key)
-                 WHEN pg_try_advisory_lock(lock_key) THEN pg_advisory_unlock(lock_key) END) THEN
+        IF __SCHEMA__.__PREFIX___kafka_queue_is_free(lock_key) THEN
             RETURN partition;
         END IF;
     END LOOP;
@@ -96,6 +102,54 @@ BEGIN
         deliveries := deliveries || delivery_id;
         locked_records := locked_records + records;
     END LOOP;
+END
+$$;
+
+-- step: the partitions in which the general path could find work
+-- One statement replaces a kafka_queue_peek of each partition. It starts at first_partition, and is_complete unless it has stopped at
+-- enough partitions for max_records. A partition has no further work once it is delivered up to its entry in last_seqs. All results
+-- are NULL if the topic has no valid layout or a backlog of other priorities than 5, or if the group is not registered.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_active_partitions(grp text, topic bigint, partition_count int, first_partition int, max_records int,
+    OUT partitions int[], OUT last_seqs bigint[], OUT is_complete boolean)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    at     CONSTANT timestamptz := clock_timestamp();
+    enough CONSTANT int := least(max_records, 30) + 2;
+    seen   record;
+BEGIN
+    PERFORM FROM __SCHEMA__.__PREFIX___kafka_queue_priorities(grp, topic, partition_count, NULL, __SCHEMA__.__PREFIX___kafka_queue_recent_start(), 'infinity');
+    IF FOUND THEN
+        RETURN;
+    END IF;
+    SELECT coalesce(array_agg(a.partition), '{}') AS partitions, array_agg(CASE WHEN a.is_plain AND a.is_current THEN a.last_seq ELSE 9223372036854775807 END) AS last_seqs,
+           bool_and(a.is_recent) IS NOT FALSE
+           AND EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = -1) AS is_valid
+      INTO seen
+      FROM (SELECT * FROM (
+            SELECT p.partition, c.is_current, greatest(c.cursors[6], k.log_start_seq - 1) AS after_seq,
+                   greatest(k.next_seq - 1, y.end_seqs[cardinality(y.end_seqs)] - 1, (
+                       SELECT m.enqueue_seq FROM __SCHEMA__.__PREFIX___message m
+                        WHERE m.topic_id = topic AND m.partition_id = p.partition AND m.enqueue_seq > greatest(c.cursors[6], k.log_start_seq - 1)
+                          AND m.enqueued_at >= __SCHEMA__.__PREFIX___kafka_queue_recent_start()
+                        ORDER BY m.enqueue_seq DESC LIMIT 1)) AS last_seq,
+                   (y.token = (SELECT __SCHEMA__.__PREFIX___kafka_queue_token()) AND y.recent_from >= __SCHEMA__.__PREFIX___kafka_queue_recent_start() AND y.recent_from < at - interval '10 minutes'
+                    AND (y.last_seqs IS NULL OR NOT EXISTS (SELECT FROM generate_series(1, 10) i WHERE y.last_seqs[i] > c.cursors[i]))) IS TRUE AS is_recent,
+                   (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = c.queue_id ORDER BY w.first_seq DESC LIMIT 1) IS NULL
+                   AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_deliveries(c.queue_id, c.deliveries) d WHERE d.locked_until <= at)
+                   AND (k.log_start_seq - 1 > ANY (c.cursors) IS NOT TRUE
+                        OR (SELECT r.seq FROM __SCHEMA__.__PREFIX___kafka_queue_retained r WHERE r.topic_id = topic AND r.partition_id = p.partition ORDER BY r.seq LIMIT 1) IS NULL) AS is_plain
+              FROM (SELECT (first_partition + generate_series(0, partition_count - 1)) % partition_count AS partition) p
+             CROSS JOIN LATERAL (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_cursors(grp, topic, p.partition) OFFSET 0) c
+              LEFT JOIN LATERAL (SELECT k.log_start_seq, k.next_seq FROM __SCHEMA__.__PREFIX___kafka_partition k WHERE k.topic_id = topic AND k.partition_id = p.partition OFFSET 0) k ON true
+              LEFT JOIN LATERAL (SELECT y.token, y.recent_from, y.end_seqs, y.last_seqs FROM __SCHEMA__.__PREFIX___kafka_queue_layout y
+                                  WHERE y.topic_id = topic AND y.partition_id = p.partition OFFSET 0) y ON true
+            OFFSET 0) a
+             WHERE a.last_seq > a.after_seq OR NOT (a.is_recent AND a.is_plain) LIMIT enough) a;
+    IF seen.is_valid THEN
+        partitions := seen.partitions;
+        last_seqs := seen.last_seqs;
+        is_complete := cardinality(partitions) < enough;
+    END IF;
 END
 $$;
 

@@ -88,6 +88,11 @@ impl Session {
         .await;
     }
 
+    /// Does what the maintenance gateway does after the first `receive`.
+    async fn refresh_layouts(&mut self) {
+        self.run("SELECT q_kafka_queue_refresh_layouts(1, q_kafka_queue_token(), now() - interval '15 minutes')").await;
+    }
+
     async fn configure(&mut self, configs: &str) {
         let upsert = "ON CONFLICT (resource_type, resource_name) DO UPDATE SET configs = excluded.configs";
         self.run(&format!("INSERT INTO q_kafka_config VALUES ('group', 'g', '{configs}') {upsert}")).await;

@@ -12,10 +12,6 @@ async fn buffers(session: &mut Session, sql: &str) -> i64 {
     ["Shared Hit Blocks", "Shared Read Blocks"].iter().map(|name| plan[0]["Plan"][name].as_i64().unwrap()).sum()
 }
 
-async fn refresh_layouts(session: &mut Session) {
-    session.run("SELECT q_kafka_queue_refresh_layouts(1, q_kafka_queue_token(), now() - interval '15 minutes')").await;
-}
-
 /// The cheapest of several calls, because some of them also publish an offset or create a queue.
 async fn receive_buffers(session: &mut Session) -> i64 {
     let mut lowest = i64::MAX;
@@ -86,7 +82,7 @@ async fn no_record_is_skipped_wherever_its_row_is() {
     worker.run(&insert("1, 40", "8 - i / 5", 5)).await;
     worker.run(&insert("41, 50", "i * 7 % 9", 5)).await;
     worker.run(&insert("51, 51", "6", 1)).await;
-    refresh_layouts(&mut worker).await;
+    worker.refresh_layouts().await;
     // Neither statement changes the backdate token.
     worker.run("UPDATE q_message SET enqueued_at = now() WHERE enqueue_seq = 12; DELETE FROM q_message WHERE enqueue_seq = 20").await;
     assert_eq!(worker.text("SELECT count(*) FROM q_kafka_queue_stale_layouts()").await, "0");

@@ -126,6 +126,49 @@ async fn the_holder_of_a_lock_uses_the_fast_path_while_others_wait() {
 }
 
 #[tokio::test]
+async fn a_nearly_empty_queue_needs_the_general_path_only_for_other_work() {
+    let database = TestDatabase::new().await;
+    database.add_past_days(3).await;
+    let mut session = busy_queues(&database, 3).await;
+    session.refresh_layouts().await;
+    let mut worker = Session::new(&database).await;
+    worker.run("SET track_functions = 'pl'; BEGIN").await;
+    let jobs = worker.receive(100).await;
+    assert_eq!((jobs.len(), worker.receive(100).await.len()), (4, 0));
+    assert_eq!(calls(&mut worker, "kafka_queue_acquire").await, "0");
+    worker.run("COMMIT; BEGIN").await;
+    assert!(worker.receive(1).await.is_empty());
+    let locks = "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()";
+    assert_eq!(worker.text(locks).await, "0");
+    worker.run("COMMIT").await;
+    worker.ack(&jobs[1..]).await;
+    let insert = |seq, time| {
+        let columns = "topic_id, partition_id, enqueue_seq, routing_key, payload, enqueued_at";
+        format!("INSERT INTO q_message ({columns}) VALUES (1, 1, {seq}, '', '', now() + interval '{time}')")
+    };
+    for work in [
+        "UPDATE q_kafka_queue_delivery SET locked_until = now()".to_owned(),
+        insert(4, "-2 days"),
+        insert(5, "1 day"),
+        insert(50, "0"),
+        "SELECT q_send_text('log', NULL, '', priority => 9)".to_owned(),
+    ] {
+        session.run(&work).await;
+        session.drain_outbox().await;
+        for refreshes in [false, true] {
+            if refreshes {
+                session.refresh_layouts().await;
+            }
+            worker.run("BEGIN").await;
+            let jobs = worker.receive(100).await;
+            assert_eq!(jobs.len(), 1, "{work}");
+            worker.ack(&jobs).await;
+            worker.run(if refreshes { "COMMIT" } else { "ROLLBACK" }).await;
+        }
+    }
+}
+
+#[tokio::test]
 async fn free_keys_are_delivered_by_the_fast_path_and_busy_keys_are_not() {
     let database = TestDatabase::new().await;
     let mut worker = Session::with_backlog(&database, 1, 0).await;
@@ -154,7 +197,7 @@ async fn a_backlog_of_several_priorities_is_served_by_weight_until_a_new_priorit
         worker.send(300, &format!(", partition => {partition}, priority => {priority}")).await;
     }
     worker.receive(10).await;
-    worker.run("SELECT q_kafka_queue_refresh_layouts(1, q_kafka_queue_token(), now() - interval '15 minutes')").await;
+    worker.refresh_layouts().await;
     worker.run("UPDATE q_kafka_queue_state SET published_at = now() + interval '1 hour'").await;
     let fast = |records| {
         format!(

@@ -141,6 +141,10 @@ async fn random_operations_keep_the_order_and_deliver_every_free_key() {
         let (database, mut random) = (TestDatabase::new().await, StdRng::seed_from_u64(seed));
         let mut worker = Session::with_backlog(&database, 2, 0).await;
         worker.configure(ORDERED).await;
+        if seed == 2 {
+            database.add_past_days(1).await;
+            worker.refresh_layouts().await;
+        }
         let (mut keys, mut held, mut finished) = (Keys::new(), Vec::<Job>::new(), 0);
         for step in 0..400 {
             match random.random_range(0..10) {

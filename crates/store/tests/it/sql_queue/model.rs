@@ -165,6 +165,10 @@ async fn the_queue_agrees_with_a_model() {
         let mut model = Model { log, session, random: StdRng::seed_from_u64(seed), records: BTreeMap::new() };
         model.session.run("UPDATE q_topic SET kafka_has_segments = true").await;
         model.receive(1).await;
+        if seed >= 2 {
+            database.add_past_days(1).await;
+            model.session.refresh_layouts().await;
+        }
         for step in 0..300 {
             let limit = model.random.random_range(1..15);
             match model.random.random_range(0..40) {

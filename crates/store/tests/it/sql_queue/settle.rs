@@ -150,6 +150,7 @@ async fn a_queue_follows_an_offset_that_is_changed_with_sql() {
     let jobs = worker.receive(10).await;
     worker.ack(&jobs).await;
     assert_eq!(worker.start_offsets().await, "10");
+    worker.refresh_layouts().await;
     worker.run("UPDATE q_consumer_offset SET offset_value = 2").await;
     assert_eq!(offsets(&worker.receive(2).await), [2, 3]);
     worker.run("UPDATE q_consumer_offset SET offset_value = 8").await;
