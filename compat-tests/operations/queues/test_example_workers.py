@@ -152,9 +152,9 @@ class Story:
         self.assertEqual(sorted(self.sql("DELETE FROM results RETURNING text")), [(text,) for text in texts])
 
     def wait_until_idle(self):
-        """The JDBC worker's last statement is the COMMIT of its receive. Call this only while no gateway runs."""
+        """Call this only while no gateway runs."""
         self.wait("an idle worker", lambda: self.sql(
-            "SELECT FROM pg_stat_activity WHERE backend_start > %s AND state = 'idle' AND query ~ 'queue_receive|^COMMIT'", self.started))
+            "SELECT FROM pg_stat_activity WHERE backend_start > %s AND state = 'idle' AND query ~ 'queue_receive'", self.started))
 
     def wait_for_ready_jobs(self, count):
         wait_for(f"{count} jobs in the topic", lambda: len([row for row in self.jobs('"offset"', "ready") if row != (None,)]) == count)

@@ -2,9 +2,8 @@ import com.google.gson.Gson;
 import java.nio.charset.StandardCharsets;
 import java.sql.*;
 import java.util.concurrent.*;
-import org.postgresql.PGConnection;
 
-/** A job worker for JDBC. */
+/** A job worker for JDBC. With autocommit, receive commits before the work starts. */
 public class Worker {
     static final String URL = System.getenv("JDBC_URL");
     static final int POLL_SECONDS = Integer.parseInt(System.getenv().getOrDefault("POLL_SECONDS", "5"));
@@ -28,17 +27,12 @@ public class Worker {
         }, 10, 10, TimeUnit.SECONDS);
         try {
             var result = work(new Gson().fromJson(new String(value, StandardCharsets.UTF_8), Job.class));
-            execute(db, "INSERT INTO results (text) VALUES (?)", result);
-            execute(db, "SELECT queue.metadata_queue_ack(?)", receipt);
-            db.commit();
+            execute(db, "WITH r AS (INSERT INTO results (text) VALUES (?)) SELECT queue.metadata_queue_ack(?)", result, receipt);
         } catch (Exception error) {
-            db.rollback();
             try {
                 execute(db, "SELECT queue.metadata_queue_nack(?, '10 seconds', reason => ?)", receipt, error.toString());
-                db.commit();
             } catch (SQLException failure) {
                 if (!"55000".equals(failure.getSQLState())) throw failure;
-                db.rollback();
                 System.err.println("stale receipt; the result was discarded");
             }
         } finally {
@@ -60,14 +54,12 @@ public class Worker {
         try (var db = DriverManager.getConnection(URL);
              var receive = db.prepareStatement("SELECT receipt, value FROM queue.metadata_queue_receive('workers', 'texts', 1, '30 seconds')")) {
             execute(db, "LISTEN queue_metadata_queue_ready");
-            db.setAutoCommit(false);
             while (!stopping) {
                 var job = receive.executeQuery();
                 boolean found = job.next();
-                db.commit();
                 if (found) handle(db, job.getString("receipt"), job.getBytes("value"));
                 // After a job, this only discards the buffered notifications.
-                db.unwrap(PGConnection.class).getNotifications(found ? -1 : POLL_SECONDS * 1000);
+                db.unwrap(org.postgresql.PGConnection.class).getNotifications(found ? -1 : POLL_SECONDS * 1000);
             }
             status.complete(0);
         } finally {

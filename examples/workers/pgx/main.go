@@ -38,10 +38,7 @@ func handle(db *pgxpool.Pool, receipt string, value []byte) {
 	}()
 	result, err := work(value)
 	if err == nil {
-		var transaction pgx.Batch // A batch commits or rolls back as a whole.
-		transaction.Queue("INSERT INTO results (text) VALUES ($1)", result)
-		transaction.Queue("SELECT queue.metadata_queue_ack($1)", receipt)
-		err = db.SendBatch(ctx, &transaction).Close()
+		_, err = db.Exec(ctx, "WITH r AS (INSERT INTO results (text) VALUES ($1)) SELECT queue.metadata_queue_ack($2)", result, receipt)
 	}
 	if err != nil {
 		_, err = db.Exec(ctx, "SELECT queue.metadata_queue_nack($1, '10 seconds', reason => $2)", receipt, err.Error())
@@ -57,30 +54,21 @@ func main() {
 	ctx := context.Background()
 	running, _ := signal.NotifyContext(ctx, syscall.SIGTERM, syscall.SIGINT) // Ends the wait, but never a job.
 	poll := must(time.ParseDuration(cmp.Or(os.Getenv("POLL_SECONDS"), "5") + "s"))
-	db, wake := must(pgxpool.New(ctx, os.Getenv("DATABASE_URL"))), make(chan any, 1)
-	listener := must(db.Acquire(ctx)).Hijack()
-	must(listener.Exec(ctx, "LISTEN queue_metadata_queue_ready"))
-	go func() {
-		for {
-			select {
-			case wake <- must(listener.WaitForNotification(ctx)):
-			default:
-			}
-		}
-	}()
-	for running.Err() == nil {
-		receipt, value := "", []byte{}
-		// Outside a transaction, receive commits before the work starts.
+	pool := must(pgxpool.New(ctx, os.Getenv("DATABASE_URL")))
+	db := must(pool.Acquire(ctx)).Hijack()
+	must(db.Exec(ctx, "LISTEN queue_metadata_queue_ready"))
+	for receipt, value := "", []byte{}; running.Err() == nil; {
+		wait, stop := context.WithTimeout(running, poll)
 		row := db.QueryRow(ctx, "SELECT receipt, value FROM queue.metadata_queue_receive('workers', 'texts', 1, '30 seconds')")
 		if err := row.Scan(&receipt, &value); !errors.Is(err, pgx.ErrNoRows) {
-			handle(db, must(receipt, err), value)
-			continue
+			handle(pool, must(receipt, err), value)
+			stop()
 		}
-		select {
-		case <-wake:
-		case <-running.Done():
-		case <-time.After(poll):
+		// After a job, this only discards the buffered notifications.
+		for _, err := db.WaitForNotification(wait); err == nil; _, err = db.WaitForNotification(wait) {
+			stop()
 		}
+		stop()
 	}
 }
 
