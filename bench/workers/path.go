@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// How long a worker waits after an empty call while jobs arrive or keys are busy.
+// How long a worker waits after an empty call while jobs arrive.
 const pollInterval = 10 * time.Millisecond
 
 // A jobSystem has the producers and the workers of a job queue.
