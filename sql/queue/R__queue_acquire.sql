@@ -232,6 +232,22 @@ EXCEPTION WHEN serialization_failure THEN
 END
 $$;
 
+-- step: waiting for the lock of a queue
+-- The wait is short if a worker holds the lock, because its transaction can stay open. A sweep ends by itself, so the wait lasts as long
+-- as the sweep, up to 5 seconds or a quarter of statement_timeout.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_wait(grp text, topic bigint, partition int)
+RETURNS void
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    deadline CONSTANT timestamptz := clock_timestamp() + least(interval '5 seconds', nullif(current_setting('statement_timeout')::interval, '0') / 4);
+BEGIN
+    LOOP
+        EXIT WHEN __SCHEMA__.__PREFIX___kafka_wait_for_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, partition));
+        EXIT WHEN __SCHEMA__.__PREFIX___kafka_queue_is_free(__SCHEMA__.__PREFIX___kafka_queue_sweep_key(grp, topic, partition)) OR clock_timestamp() > deadline;
+    END LOOP;
+END
+$$;
+
 -- step: acquiring records
 -- Returns one row per delivery. A NULL member stands for a SQL worker. is_first must be false if the caller already has records: it
 -- then holds a queue's lock, and must not wait for another.
@@ -320,7 +336,7 @@ BEGIN
         END IF;
         EXIT WHEN NOT is_first OR locked IS NULL OR pass = 2 OR max_records <= 0;
         -- The holder is usually about to commit. An empty result would send the caller to sleep although records are ready.
-        PERFORM __SCHEMA__.__PREFIX___kafka_wait_for_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic.id, locked[1]));
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_wait(grp, topic.id, locked[1]);
         partitions := ARRAY(SELECT p FROM unnest(partitions) p WHERE p = ANY (locked));
     END LOOP;
     IF group_lock IS NOT NULL AND NOT is_first THEN

@@ -350,7 +350,8 @@ DECLARE
     state __SCHEMA__.__PREFIX___kafka_queue_state;
 BEGIN
     SELECT * INTO queue FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = $1;
-    IF NOT FOUND OR NOT pg_try_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(queue.consumer_group, queue.topic_id, queue.partition_id)) THEN
+    IF NOT FOUND OR NOT pg_try_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_sweep_key(queue.consumer_group, queue.topic_id, queue.partition_id))
+        OR NOT pg_try_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(queue.consumer_group, queue.topic_id, queue.partition_id)) THEN
         RETURN;
     ELSIF NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_needs_sweep(queue)) THEN
         RETURN;

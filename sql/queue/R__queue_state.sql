@@ -11,6 +11,13 @@ LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
     SELECT hashtextextended('__SCHEMA__.__PREFIX___' || $1, $2 * 8192 + $3) | (1::bigint << 63)
 $$;
 
+-- step: the advisory lock that shows that a queue is being swept
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_sweep_key(consumer_group text, topic_id bigint, partition_id int)
+RETURNS bigint
+LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
+    SELECT __SCHEMA__.__PREFIX___kafka_queue_lock_key($1, -$2, $3)
+$$;
+
 -- step: the first records of a set
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_first(seqs int8multirange, records bigint)
 RETURNS int8multirange

@@ -1,6 +1,6 @@
 //! Workers in overlapping transactions, at every isolation level.
 
-use testkit::TestDatabase;
+use testkit::{TestDatabase, wait_for_sql};
 
 use super::{EXPIRED, ISOLATION_LEVELS, STALE, Session, offsets};
 
@@ -127,6 +127,37 @@ async fn an_open_receive_delays_no_acknowledgment_and_no_other_partition() {
     slow.run("ROLLBACK").await;
     let jobs = other.receive(10).await;
     assert_eq!((offsets(&jobs), jobs[0].delivery_count), (vec![1, 2], 1));
+}
+
+#[tokio::test]
+async fn a_slow_sweep_does_not_hide_a_ready_record() {
+    let database = TestDatabase::new().await;
+    let mut worker = Session::with_backlog(&database, 1, 2).await;
+    let jobs = worker.receive(1).await;
+    worker.ack(&jobs).await;
+    worker.run("UPDATE q_kafka_queue_state SET published_at = now() - interval '1 minute'").await;
+    let pid = worker.text("SELECT pg_backend_pid()").await;
+    let mut sweeper = begin(&database, "READ COMMITTED").await;
+    assert_eq!(sweeper.start_offsets().await, "1");
+    let (jobs, ()) = tokio::join!(worker.receive(1), async {
+        let has_waited = format!(
+            "(SELECT query LIKE '%_receive(%' AND now() - query_start > '1 second' FROM pg_stat_activity WHERE pid = {pid})"
+        );
+        wait_for_sql(&mut database.connection().await, &has_waited).await;
+        sweeper.run("COMMIT").await;
+    });
+    assert_eq!(offsets(&jobs), [1]);
+}
+
+#[tokio::test]
+async fn a_sweep_that_never_ends_does_not_make_receive_time_out() {
+    let database = TestDatabase::new().await;
+    let mut worker = Session::with_backlog(&database, 1, 2).await;
+    worker.receive(1).await;
+    let mut sweeper = begin(&database, "READ COMMITTED").await;
+    sweeper.run("SELECT q_kafka_queue_sweep(id) FROM q_kafka_queue WHERE partition_id = 0").await;
+    worker.run("SET statement_timeout = '5s'").await;
+    assert!(worker.receive(1).await.is_empty());
 }
 
 #[tokio::test]
