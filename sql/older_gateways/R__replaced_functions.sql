@@ -12,6 +12,7 @@ DROP FUNCTION IF EXISTS
     __SCHEMA__.__PREFIX___kafka_queue_delay(bigint, int, int8range[], timestamptz),
     __SCHEMA__.__PREFIX___kafka_queue_deliver(bigint, bigint, int8multirange, int, int, int, interval, text),
     __SCHEMA__.__PREFIX___kafka_queue_fast_state(text, bigint, int, boolean, int),
+    __SCHEMA__.__PREFIX___kafka_queue_fast_take_lanes(bigint, tid, __SCHEMA__.__PREFIX___kafka_queue_state, int[], int8multirange[], int[], interval),
     __SCHEMA__.__PREFIX___kafka_queue_has_priorities(__SCHEMA__.__PREFIX___topic),
     __SCHEMA__.__PREFIX___kafka_queue_next_of_priority(bigint, int, int, bigint),
     __SCHEMA__.__PREFIX___kafka_queue_peek(text, bigint, int, boolean, boolean),

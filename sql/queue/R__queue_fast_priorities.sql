@@ -4,18 +4,15 @@
 -- records of every priority that has a backlog in any partition.
 
 -- step: delivering records of several priorities
--- Returns the receipt prefixes by priority + 1, or NULL if the queue is locked or no longer has this version.
+-- Returns the receipt prefixes by priority + 1, or NULL if the queue no longer has this version. The caller holds the queue's lock.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_fast_take_lanes(
-    lock_key bigint, location tid, state __SCHEMA__.__PREFIX___kafka_queue_state, lanes int[], seqs int8multirange[], records int[], lock_time interval)
+    location tid, state __SCHEMA__.__PREFIX___kafka_queue_state, lanes int[], seqs int8multirange[], records int[], lock_time interval)
 RETURNS text[]
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
     first_id CONSTANT bigint := greatest(state.last_delivery + 1, (date_part('epoch', clock_timestamp()) * 1e6)::bigint);
     prefixes text[];
 BEGIN
-    IF NOT pg_try_advisory_xact_lock(lock_key) THEN
-        RETURN NULL;
-    END IF;
     FOR i IN 1 .. cardinality(lanes) LOOP
         state.cursors[lanes[i] + 1] := upper(seqs[i]) - 1;
         state.deliveries := state.deliveries || first_id + i - 1;
@@ -114,7 +111,7 @@ BEGIN
            AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_transaction_partition x WHERE x.topic_id = topic AND x.partition_id = partition)
     ), delivered AS MATERIALIZED (
         SELECT CASE WHEN sum(g.records) = max_records AND bool_and(g.is_plain) THEN __SCHEMA__.__PREFIX___kafka_queue_fast_take_lanes(
-                       __SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, partition), location, state, array_agg(g.lane), array_agg(g.seqs), array_agg(g.records), lock_time) END AS prefixes
+                       location, state, array_agg(g.lane), array_agg(g.seqs), array_agg(g.records), lock_time) END AS prefixes
           FROM (SELECT r.lane, range_agg(int8range(r.seq, r.seq + 1)) AS seqs, count(*)::int AS records, bool_and(r.is_plain) AS is_plain
                   FROM records r GROUP BY r.lane) g
     )
