@@ -422,6 +422,7 @@ CREATE TABLE queue.metadata_queue_kafka_queue_waiting (
     PRIMARY KEY (queue_id, first_seq)
 ) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
 CREATE INDEX metadata_queue_kafka_queue_waiting_due ON queue.metadata_queue_kafka_queue_waiting (queue_id, priority, due_at, first_seq);
+CREATE INDEX metadata_queue_kafka_queue_waiting_heads ON queue.metadata_queue_kafka_queue_waiting (queue_id, priority, first_seq) WHERE key_hash IS NOT NULL AND due_at < 'infinity'::timestamp with time zone AND upper(seqs) > (first_seq + 1);
 CREATE INDEX metadata_queue_kafka_queue_waiting_imported ON queue.metadata_queue_kafka_queue_waiting (queue_id) WHERE is_imported;
 CREATE INDEX metadata_queue_kafka_queue_waiting_key ON queue.metadata_queue_kafka_queue_waiting (key_hash, queue_id, due_at, first_seq) WHERE key_hash IS NOT NULL;
 

@@ -25,16 +25,22 @@ BEGIN
         UNION ALL
         SELECT w.* FROM generate_series(0, 9) lane,
                (VALUES ('ready', '-infinity'::timestamptz, at), ('ready', '294276-01-01', 'infinity'), ('delayed', '-infinity', '294276-01-01'),
-                       ('blocked', '-infinity', 'infinity')) span(state, after, until),
+                       ('blocked', '294276-01-01', 'infinity')) span(state, after, until),
                LATERAL (SELECT s.seq, lane, w.delivery_count, CASE WHEN NOT w.is_estimate THEN nullif(w.due_at, 'infinity') END, NULL::timestamptz, w.last_error,
                                w.key_hash IS NOT NULL AND (w.due_at = 'infinity' OR s.seq > w.first_seq)
                           FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w
                                  WHERE w.queue_id = queue.id AND w.priority = lane::smallint AND w.due_at <= span.until
                                    AND w.due_at > CASE wanted WHEN 'delayed' THEN at ELSE span.after END
-                                   AND (wanted <> 'blocked' OR w.key_hash IS NOT NULL AND (w.due_at = 'infinity' OR upper(w.seqs) > w.first_seq + 1))
                                  ORDER BY w.due_at, w.first_seq LIMIT max_records) w, __SCHEMA__.__PREFIX___kafka_queue_seqs(w.seqs) s
-                         WHERE wanted <> 'blocked' OR w.due_at = 'infinity' OR s.seq > w.first_seq LIMIT max_records) w
+                         LIMIT max_records) w
          WHERE span.state = wanted
+        UNION ALL
+        -- The first record of a key blocks the others in its row.
+        (SELECT s.seq, w.priority, w.delivery_count, CASE WHEN NOT w.is_estimate THEN w.due_at END, NULL, w.last_error, true
+           FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w
+                  WHERE wanted = 'blocked' AND w.queue_id = queue.id AND w.key_hash IS NOT NULL AND w.due_at < 'infinity' AND upper(w.seqs) > w.first_seq + 1
+                  ORDER BY w.priority, w.first_seq LIMIT max_records) w, __SCHEMA__.__PREFIX___kafka_queue_seqs(w.seqs) s
+          WHERE s.seq > w.first_seq LIMIT max_records)
         UNION ALL
         (SELECT k.seq, k.priority, 0, NULL, NULL, NULL, false FROM __SCHEMA__.__PREFIX___kafka_queue_retained_backlog(topic, partition, queue.cursors) k
           WHERE wanted = CASE WHEN k.deliver_at > at THEN 'delayed' ELSE 'ready' END LIMIT max_records)) r(seq, priority)

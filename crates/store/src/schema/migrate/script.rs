@@ -59,7 +59,7 @@ static PGQUEUE_DATAHUB: Script = script!("V001__pgqueue.datahub.sql");
 pub(super) static FIRST: [&Script; 2] = [&PGQUEUE_LEAN, &PGQUEUE_DATAHUB];
 
 /// Applied once each, in this order, after the pgQueue tables are there.
-pub(super) static VERSIONED: [Script; 33] = [
+pub(super) static VERSIONED: [Script; 34] = [
     script!("V002__gateway.sql"),
     script!("V003__groups.sql"),
     script!("V004__kafka_partition_lease.sql"),
@@ -93,6 +93,7 @@ pub(super) static VERSIONED: [Script; 33] = [
     script!("V032__gateway_versions.sql"),
     script!("V033__jobs.sql"),
     script!("V034__schedules.sql"),
+    script!("V035__blocked_jobs.sql"),
 ];
 
 /// Applied after those, again whenever their text changes.
@@ -163,7 +164,7 @@ pub(super) static REPEATABLE: [Script; 63] = [
 ];
 
 /// Of the texts of [`REPEATABLE`], raised with each change, by which gateways of two versions at one database know whose are newer.
-const REVISION: u32 = 12;
+const REVISION: u32 = 13;
 
 /// What the ledger calls a revision. Like that of a numbered script, a name that a gateway does not know is of a newer one.
 const REVISION_NAME: &str = "V_functions_";
@@ -270,7 +271,7 @@ mod tests {
     fn a_change_of_the_functions_is_another_revision() {
         let all: String = REPEATABLE.iter().map(Script::checksum).collect();
         let now = Sha256::digest(all).iter().take(8).map(|byte| format!("{byte:02x}")).collect::<String>();
-        assert_eq!((REVISION, now.as_str()), (12, "3a32773464b13da4"), "raise REVISION, and put both here");
+        assert_eq!((REVISION, now.as_str()), (13, "4adac6fb862c84d2"), "raise REVISION, and put both here");
     }
 
     #[test]

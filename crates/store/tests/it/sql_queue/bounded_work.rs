@@ -54,6 +54,29 @@ async fn calls_with_a_statement_timeout_get_past_many_different_delays() {
 }
 
 #[tokio::test]
+async fn listing_blocked_jobs_does_not_read_the_retries_of_other_keys() {
+    let database = TestDatabase::new().await;
+    let mut worker = Session::with_backlog(&database, 1, 0).await;
+    worker.configure(r#"{"pgqueue.order": "key"}"#).await;
+    worker.run("SELECT q_send_batch_text('log', '{a,a,a,b,b,c}', '{0,1,2,3,4,5}')").await;
+    worker.drain_outbox().await;
+    let jobs = worker.receive(9).await;
+    assert_eq!(offsets(&jobs), [0, 3, 5]);
+    worker.ack(&jobs[..1]).await;
+    // Offset 1 is next for its key, and shares its waiting row with offset 2.
+    worker.run("SELECT q_kafka_queue_free_keys(id) FROM q_kafka_queue").await;
+    let listed = r#"SELECT "offset" FROM q_jobs('g', 'log', 'blocked') ORDER BY 1"#;
+    let before = buffers(&mut worker, listed).await;
+    let retries = "INSERT INTO q_kafka_queue_waiting (queue_id, first_seq, due_at, delivery_count, priority, seqs, key_hash) \
+        SELECT q.id, i, now() + interval '1 day', 1, 5, int8multirange(int8range(i, i + 1)), i \
+          FROM q_kafka_queue q, generate_series(100, 100000) i WHERE q.partition_id = 0";
+    worker.run(retries).await;
+    assert_eq!(worker.text(listed).await, "2, 4");
+    let after = buffers(&mut worker, listed).await;
+    assert!(after < 2 * before, "{after} buffers, up from {before}");
+}
+
+#[tokio::test]
 async fn records_that_share_an_estimated_due_time_are_delivered_at_their_own() {
     let database = TestDatabase::new().await;
     let mut worker = Session::with_backlog(&database, 1, 0).await;
