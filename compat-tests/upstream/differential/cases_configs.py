@@ -1,17 +1,29 @@
 """Changes of configurations and quotas, and what tools ask about the cluster as a whole."""
 
-import time
-
 from cases_admin import describe
-from peer import versions
+from peer import PATIENCE, versions
+from harness.wait import wait_for
 
 TOPIC, BROKER, LOGGER, CLIENT_METRICS, GROUP = 2, 4, 8, 16, 32
 SET, DELETE, APPEND, SUBTRACT = range(4)
 
 
-def settle():
-    """A broker of Kafka hears of a change a moment after it was answered."""
-    time.sleep(0.3)
+def settle(peer):
+    """Waits until the broker has applied all earlier metadata changes, which Kafka does after it has responded.
+
+    It applies them in order, in batches. The second marker cannot be in the same batch as an earlier change.
+    """
+    resource = {"ResourceType": GROUP, "ResourceName": peer.name_of("marker")}
+    name = "consumer.heartbeat.interval.ms"
+
+    def current():
+        (result,) = peer.call("DescribeConfigs", 4, {"Resources": [{**resource, "ConfigurationKeys": [name]}]})["Results"]
+        return result["Configs"][0]["Value"]
+
+    for marker in ("5001", "5002"):
+        configs = [{"Name": name, "ConfigOperation": SET, "Value": marker}]
+        peer.call("IncrementalAlterConfigs", 1, {"Resources": [{**resource, "Configs": configs}]})
+        wait_for("the broker to apply a change", lambda marker=marker: current() == marker, PATIENCE, 0.01)
 
 
 def change(peer, label, version, *resources, validate=False):
@@ -58,7 +70,7 @@ def case_incremental_alter_configs(peer):
             ("good and bad", [(SET, "flush.ms", "6"), (SET, "no.such", "1")]),
         ):
             ask(label, *changes)
-            settle()
+            settle(peer)
             keys = ["cleanup.policy", "compression.type", "flush.ms", "retention.ms"]
             describe(peer, f"after {label} {version}", 4, (TOPIC, name, keys))
         ask("nothing")
@@ -76,12 +88,12 @@ def case_incremental_alter_configs(peer):
         change(peer, "topic twice", version, (TOPIC, name, fine), (TOPIC, name, fine))
         change(peer, "several", version, (TOPIC, name, fine), (TOPIC, unknown, fine), (TOPIC, "a b", fine))
         change(peer, "validate", version, (TOPIC, name, (SET, "flush.ms", "777")), validate=True)
-        settle()
+        settle(peer)
         describe(peer, f"after validate {version}", 4, (TOPIC, name, ["flush.ms"]))
     oddly = {"unclean.leader.election.enable": "TRUE", "flush.ms": " 0077 ", "cleanup.policy": "compact , delete",
              "min.cleanable.dirty.ratio": "1"}
     change(peer, "written oddly", 1, (TOPIC, name, *((SET, *config) for config in oddly.items())))
-    settle()
+    settle(peer)
     describe(peer, "after written oddly", 4, (TOPIC, name, list(oddly)), synonyms=True)
 
 
@@ -102,7 +114,7 @@ def case_alter_configs(peer):
                 "Configs": [{"Name": config, "Value": value} for config, value in configs],
             }
             answer(peer, label, "AlterConfigs", version, {"Resources": [resource]})
-            settle()
+            settle(peer)
             describe(peer, f"after {label} {version}", 4, (TOPIC, name, ["flush.ms", "retention.ms"]))
 
 
@@ -119,7 +131,7 @@ def case_other_configs(peer):
             (CLIENT_METRICS, metrics, "interval.ms", "1000"),
         ):
             change(peer, f"set {config} of {kind} {name!r}", version, (kind, name, (SET, config, value)))
-            settle()
+            settle(peer)
             for synonyms in (False, True):
                 described = (kind, name, [config])
                 describe(peer, f"{kind} {name!r} {synonyms} {version}", 4, described, synonyms=synonyms)
@@ -136,7 +148,7 @@ def case_other_configs(peer):
             (CLIENT_METRICS, metrics, "interval.ms"),
         ):
             change(peer, f"delete {config} of {kind} {name!r}", version, (kind, name, (DELETE, config, None)))
-        settle()
+        settle(peer)
         describe(peer, f"deleted {version}", 4, (BROKER, "", None), (GROUP, group, [session]), (BROKER, "1", [flush]))
         for label, kind, name, config, value in (
             ("another broker", BROKER, "2", flush, "1"),
@@ -177,7 +189,7 @@ def case_client_quotas(peer):
         alter("user and client", quota([user, client], rate))
         alter("several", quota([user], rate), quota([("group", "g")], rate))
         alter("validate", quota([user], share), validate=True)
-        settle()
+        settle(peer)
         for label, components in (
             ("client", [(client[0], 0, client[1])]),
             ("both", [(client[0], 0, client[1]), (user[0], 0, user[1])]),

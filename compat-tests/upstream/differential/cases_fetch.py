@@ -3,7 +3,7 @@
 import time
 
 from batch import batch, parse, record
-from peer import fetch, fetch_partition, list_offsets, produce, versions
+from peer import EXPIRY_MS, fetch, fetch_partition, list_offsets, produce, versions
 
 
 def filled(peer, suffix, count=6, partitions=1, size=20):
@@ -104,41 +104,30 @@ def case_fetch_sizes(peer):
                     )
 
 
-def timed(peer, label, version, body, bounds):
+def timed(peer, label, version, body, least_ms=0):
+    """A fetch that is not expected to wait has a MaxWaitMs of EXPIRY_MS, so it must return before that."""
     began = time.monotonic()
     peer.ask(label, "Fetch", version, body)
     took = (time.monotonic() - began) * 1000
-    low, high = bounds
-    peer.note(f"{label} took between {low} and {high} ms v{version}", low <= took <= high or took)
+    limit = EXPIRY_MS - 100
+    peer.note(f"{label} took between {least_ms} and {limit} ms v{version}", least_ms <= took <= limit or took)
 
 
 def case_fetch_waits(peer):
     name = filled(peer, "waits")
     for version in (4, 7, 11, 12, 18):
         at_end = fetch_partition(6)
-        timed(peer, "nothing to read", version, fetch(name, at_end, wait=300, least=1), (275, 700))
-        timed(peer, "at least 0", version, fetch(name, at_end, wait=3000, least=0), (0, 250))
-        timed(peer, "at least -1", version, fetch(name, at_end, wait=3000, least=-1), (0, 250))
-        timed(peer, "enough", version, fetch(name, wait=3000, least=10), (0, 250))
-        timed(peer, "not enough", version, fetch(name, wait=300, least=10**6), (275, 700))
-        timed(peer, "more than most", version, fetch(name, wait=400, least=10**6, most=300), (0, 700))
-        timed(
-            peer,
-            "partition limit below least",
-            version,
-            fetch(name, fetch_partition(most=100), wait=400, least=5000),
-            (0, 700),
-        )
-        timed(peer, "out of range", version, fetch(name, fetch_partition(77), wait=3000, least=1), (0, 250))
-        timed(
-            peer,
-            "unknown partition",
-            version,
-            fetch(name, at_end, fetch_partition(partition=5), wait=3000, least=1),
-            (0, 250),
-        )
-        timed(peer, "unknown topic", version, fetch(peer.name_of("none"), wait=3000, least=1), (0, 250))
-        timed(peer, "no topics", version, {**fetch(name, wait=3000, least=1), "Topics": []}, (0, 250))
+        timed(peer, "nothing to read", version, fetch(name, at_end, wait=300, least=1), 275)
+        timed(peer, "at least 0", version, fetch(name, at_end, wait=EXPIRY_MS, least=0))
+        timed(peer, "at least -1", version, fetch(name, at_end, wait=EXPIRY_MS, least=-1))
+        timed(peer, "enough", version, fetch(name, wait=EXPIRY_MS, least=10))
+        timed(peer, "not enough", version, fetch(name, wait=300, least=10**6), 275)
+        timed(peer, "more than most", version, fetch(name, wait=400, least=10**6, most=300))
+        timed(peer, "partition limit below least", version, fetch(name, fetch_partition(most=100), wait=400, least=5000))
+        timed(peer, "out of range", version, fetch(name, fetch_partition(77), wait=EXPIRY_MS, least=1))
+        timed(peer, "unknown partition", version, fetch(name, at_end, fetch_partition(partition=5), wait=EXPIRY_MS, least=1))
+        timed(peer, "unknown topic", version, fetch(peer.name_of("none"), wait=EXPIRY_MS, least=1))
+        timed(peer, "no topics", version, {**fetch(name, wait=EXPIRY_MS, least=1), "Topics": []})
     woken = peer.topic("woken", 2)
     for version in (4, 12):
         for least in (1, 400):
@@ -150,7 +139,7 @@ def case_fetch_waits(peer):
                     "Fetch",
                     version,
                     fetch(
-                        woken, fetch_partition(start), fetch_partition(partition=1), wait=4000, least=least
+                        woken, fetch_partition(start), fetch_partition(partition=1), wait=15_000, least=least
                     ),
                 )
                 began = time.monotonic()
@@ -162,19 +151,19 @@ def case_fetch_waits(peer):
                 _, values = waiting.answer("Fetch", version)
                 took = (time.monotonic() - began) * 1000
                 peer.note(f"woken at {least} v{version}", values)
-                peer.note(f"woken at {least} in time v{version}", 290 < took < 1500 or took)
+                peer.note(f"woken at {least} in time v{version}", 290 < took < 14_000 or took)
 
 
 def case_fetch_deleted_while_parked(peer):
     name = peer.topic("deleted")
     with peer.connect() as waiting:
-        waiting.request("Fetch", 11, fetch(name, wait=3000, least=1))
+        waiting.request("Fetch", 11, fetch(name, wait=15_000, least=1))
         time.sleep(0.3)
         began = time.monotonic()
         peer.call("DeleteTopics", 5, {"TopicNames": [name], "TimeoutMs": 5000})
         _, values = waiting.answer("Fetch", 11)
         peer.note("answered", values)
-        peer.note("soon", time.monotonic() - began < 1.5)
+        peer.note("soon", time.monotonic() - began < 14)
 
 
 class Session:

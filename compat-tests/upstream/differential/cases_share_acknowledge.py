@@ -2,7 +2,7 @@
 
 import time
 
-from peer import versions
+from peer import EXPIRY_MS, versions
 from share_group import ShareTopics
 from share_session import ACCEPT, GAP, REJECT, RELEASE, RENEW, RENEWAL, open_sessions
 
@@ -94,14 +94,14 @@ def case_share_delivery_limit(peer):
     """Near the limit, a fetch returns fewer records, so that one bad record does not take the others with it."""
     topics = ShareTopics(peer)
     for suffix, configs, count in (("default", {}, 1), ("two", {"share.delivery.count.limit": 2}, 3), ("several", {}, 8)):
+        limit = configs.get("share.delivery.count.limit", 5)
         (a,) = open_sessions(topics, suffix, "a", configs=configs)
         topics.produce(suffix, count)
         deliveries = []
-        while acquired := a.fetch(None, MaxWaitMs=500):
+        while acquired := (a.receive if sum(map(len, deliveries)) < count * limit else a.poll)(None):
             deliveries.append(acquired)
             a.acknowledge(None, [(offset, offset, RELEASE) for offset in acquired])
         a.group.note("counts", {offset: [acquired[offset] for acquired in deliveries if offset in acquired] for offset in range(count)})
-        limit = max(deliveries[-1].values())
         a.group.note("largest last attempt", max(len(acquired) for acquired in deliveries if limit in acquired.values()))
 
 
@@ -117,20 +117,21 @@ def case_share_lock_expiry(peer):
     a.poll("the last delivery expires", MaxWaitMs=1500)
     topics.produce("t", 1)
     a.fetch("next record")
-    time.sleep(1.5)
+    # No request shows the expiry without redelivering the record.
+    time.sleep(EXPIRY_MS / 1000)
     a.acknowledge("expired but not yet redelivered", [(1, 1, ACCEPT)])
     a.fetch("redelivered to the same member")
 
 
 def case_share_renew(peer):
     topics = ShareTopics(peer)
-    a, b = open_sessions(topics, "t", "a", "b", configs={"share.record.lock.duration.ms": 3000})
+    a, b = open_sessions(topics, "t", "a", "b", configs={"share.record.lock.duration.ms": 2 * EXPIRY_MS})
     topics.produce("t", 4)
     a.fetch(None)
-    time.sleep(1.5)
+    time.sleep(EXPIRY_MS / 1000)
     a.acknowledge("renew and accept", [(0, 1, RENEW, ACCEPT)], IsRenewAck=True)
     a.fetch("renew in a fetch", [(2, 2, RENEW)], **RENEWAL)
-    b.fetch("only the record that was not renewed expires")
+    b.fetch("only the record that was not renewed expires", MaxWaitMs=3 * EXPIRY_MS)
     a.acknowledge("accept after the first deadline", [(0, 0, ACCEPT), (2, 2, ACCEPT)])
 
 

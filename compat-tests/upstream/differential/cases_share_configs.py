@@ -53,7 +53,7 @@ def case_share_config_changes(peer):
     describe(peer, "defaults", 4, (GROUP, group, list(VALUES)), synonyms=True)
     for label, operation in (("set", SET), ("deleted", DELETE)):
         change(peer, label, 1, (GROUP, group, *((operation, name, value) for name, value in values.items())))
-        settle()
+        settle(peer)
         describe(peer, f"after they were {label}", 4, (GROUP, group, list(values)), synonyms=True)
 
 

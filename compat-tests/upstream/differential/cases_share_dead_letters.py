@@ -3,7 +3,7 @@
 import batch
 from cases_configs import GROUP, SET, change
 from consumer_group import until
-from peer import Peer, fetch, fetch_partition
+from peer import EXPIRY_MS, Peer, fetch, fetch_partition
 from share_group import ShareTopics
 from share_session import ACCEPT, GAP, REJECT, RELEASE, open_sessions
 
@@ -59,7 +59,8 @@ def case_share_dead_letter_causes(peer):
     topics = ShareTopics(peer)
     for suffix in ("expiry", "close"):
         target = create_topic(peer, "dlq.", suffix)
-        configs = {NAME: target, "share.delivery.count.limit": 2, "share.record.lock.duration.ms": 2000 if suffix == "expiry" else 30_000}
+        lock_ms = EXPIRY_MS if suffix == "expiry" else 30_000
+        configs = {NAME: target, "share.delivery.count.limit": 2, "share.record.lock.duration.ms": lock_ms}
         (a,) = open_sessions(topics, suffix, "a", configs=configs)
         topics.produce(suffix, 1)
         a.fetch(None)

@@ -115,10 +115,10 @@ def case_share_offset_reset(peer):
     for strategy in (None, "latest", "earliest", "by_duration:PT2H", "by_duration:P1D", "by_duration:PT1M"):
         group = ShareGroup(topics, strategy or "default", strategy and {"share.auto.offset.reset": strategy})
         sessions.append(Session(*group.stable(["t"], "a")))
-        sessions[-1].open("first fetch", MaxWaitMs=500)
+        sessions[-1].open("first fetch")
     topics.produce("t", 1, base_time=peer.start)
     for session in sessions:
-        session.fetch("a new record", MaxWaitMs=1000)
+        session.fetch("a new record")
 
 
 def case_share_delete_records(peer):
@@ -150,23 +150,29 @@ def case_share_isolation(peer):
     def last_stable_offset():
         return peer.call("ListOffsets", 5, list_offsets(name, -1, isolation=1))["Topics"][0]["Partitions"][0]["Offset"]
 
-    def drain(label, session):
-        """Reads until a fetch returns nothing. The keys of markers are not b"k"."""
+    def drain(label, session, expected):
+        """Reads until `expected` records have arrived and a fetch returns nothing. The keys of markers are not b"k"."""
         body = {"MaxWaitMs": 500, "MinBytes": 1, "MaxRecords": 500, "BatchSize": 500, "Topics": session.encode({("t", 0): ()})}
         times = []
-        while partitions := session.call(None, "ShareFetch", body, {})["Responses"]:
-            times += [record[1] - peer.start for record in partitions["t-0"]["Delivered"] if record[2] == b"k"]
+
+        def is_drained():
+            partitions = session.call(None, "ShareFetch", body, {})["Responses"]
+            if partitions:
+                times.extend(record[1] - peer.start for record in partitions["t-0"]["Delivered"] if record[2] == b"k")
+            return not partitions and len(times) >= expected
+
+        until(f"{expected} records", is_drained)
         session.group.note(label, times)
 
     until("the markers", lambda: last_stable_offset() >= 4)
     sessions = []
-    for level in ("read_committed", "read_uncommitted"):
+    for level, expected in (("read_committed", 2), ("read_uncommitted", 7)):
         group = ShareGroup(topics, level, {"share.auto.offset.reset": "earliest", "share.isolation.level": level})
         session = Session(*group.stable(["t"], "a"))
-        drain("with an open transaction", session)
+        drain("with an open transaction", session, expected)
         sessions.append(session)
     blocked_at = last_stable_offset()
     assert producers[2].end(3, True) == 0
     until("the commit", lambda: last_stable_offset() > blocked_at + 2)
-    for session in sessions:
-        drain("after the commit", session)
+    for session, expected in zip(sessions, (3, 0), strict=True):
+        drain("after the commit", session, expected)

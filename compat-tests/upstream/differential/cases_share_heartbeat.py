@@ -7,6 +7,7 @@ from cases_groups import commit, fetch
 from cases_transactions import Producer
 from classic_member import ClassicMember, describe_classic, form_classic_group
 from consumer_group import Group, until
+from peer import EXPIRY_MS
 from share_group import ShareGroup, ShareTopics
 
 
@@ -105,12 +106,12 @@ def case_share_group_size(peer):
 
 
 def case_share_session_timeout(peer):
-    group = ShareGroup(ShareTopics(peer, t=2), "timeout", {"share.session.timeout.ms": 2000})
+    group = ShareGroup(ShareTopics(peer, t=2), "timeout", {"share.session.timeout.ms": EXPIRY_MS})
     a, b = group.stable(["t"], "a", "b")
     started = time.monotonic()
     b.heartbeat(None)
     until("b to expire", lambda: a.heartbeat(None) and len(group.describe()["Members"]) == 1, interval=0.1)
-    group.note("not before the timeout", time.monotonic() - started >= 2)
+    group.note("not before the timeout", time.monotonic() - started >= EXPIRY_MS / 1000 - 0.01)
     group.converge(a)
     group.describe("without b")
     b.heartbeat("expired")

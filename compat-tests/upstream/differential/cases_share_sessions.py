@@ -2,7 +2,7 @@
 
 from cases_groups import commit, fetch
 from consumer_group import Group, until
-from peer import versions
+from peer import EXPIRY_MS, versions
 from share_group import ShareGroup, ShareTopics
 from share_session import ACCEPT, CLOSE, OPEN, REJECT, Session, open_sessions
 
@@ -60,7 +60,7 @@ def case_share_fetch_without_a_share_group(peer):
     for group in (missing, offsets_only, consumer):
         session = Session(group.member("a"))
         session.partitions = [("t", 0)]
-        session.open("fetch", MaxWaitMs=500)
+        session.open("fetch")
         session.close("accept", [(1, 2, ACCEPT)])
         group.offsets("afterward")
         group.ask("committed offset", "OffsetFetch", 9, fetch(9, group.id, {name: [0]}))
@@ -121,7 +121,7 @@ def case_share_session_keeps_records(peer):
 
 def case_share_expired_member_keeps_records(peer):
     topics = ShareTopics(peer)
-    (a,) = open_sessions(topics, "t", "a", configs={"share.session.timeout.ms": 2000})
+    (a,) = open_sessions(topics, "t", "a", configs={"share.session.timeout.ms": EXPIRY_MS})
     topics.produce("t", 1)
     a.fetch(None)
     until("a to expire", lambda: not a.group.describe()["Members"], interval=0.1)

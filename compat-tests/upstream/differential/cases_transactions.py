@@ -2,7 +2,7 @@
 markers take offsets in Kafka's log alone; so mostly codes are compared."""
 
 import batch
-from peer import list_offsets, produce, versions
+from peer import EXPIRY_MS, list_offsets, produce, versions
 
 # Still loading, or the last step is not complete.
 NOT_YET = (14, 15, 16, 51)
@@ -161,7 +161,7 @@ def case_transaction_timeouts(peer):
     late = {}
     for old in (True, False):
         for label in steps:
-            producer = late[label, old] = Producer(peer, f"late-{len(late)}", timeout=100)
+            producer = late[label, old] = Producer(peer, f"late-{len(late)}", timeout=EXPIRY_MS)
             if old:
                 producer.add(3, [(topic, [0])])
             peer.note(f"sent {label} {old}", producer.send(topic, version=9 if old else 12))

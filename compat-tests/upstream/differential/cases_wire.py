@@ -9,14 +9,14 @@ from batch import batch
 from peer import Closed, fetch, fetch_partition, list_offsets, produce, versions
 
 
-def outcome(peer, label, raw, seconds=4, then_close=False):
+def outcome(peer, label, raw, then_close=False):
     """Sends bytes and notes whether the server closes, answers or waits."""
     with peer.connect() as connection:
         try:
             connection.send(raw)
             if then_close:
                 connection.socket.shutdown(socket.SHUT_WR)
-            connection.socket.settimeout(seconds)
+            connection.socket.settimeout(4)
             got = connection.socket.recv(1)
             what = "answers" if got else "closes"
         except TimeoutError:
@@ -81,7 +81,7 @@ def case_odd_frames(peer):
         ("two frames at once", versions_0 + versions_0),
         ("garbage", bytes(range(256)) * 4),
     ):
-        outcome(peer, label, raw, 2, then_close=label.startswith("half"))
+        outcome(peer, label, raw, then_close=label.startswith("half"))
 
 
 def case_versions_out_of_range(peer):

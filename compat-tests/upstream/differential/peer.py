@@ -76,6 +76,8 @@ VERSIONS = {
     "DeleteShareGroupOffsets": (0, 0),
 }
 PATIENCE = 20
+#: For sessions, locks and transactions that a case lets expire. The steps before the expiry must fit into it on a busy machine.
+EXPIRY_MS = 4000
 
 #: Where a request names topics, and the first version in which it names them by id.
 TOPICS = {

@@ -5,16 +5,18 @@ applies to the session's first partition, and a dictionary maps partitions to su
 """
 
 import contextlib
+import socket
 
 import batch
 from cases_configs import settle
 from consumer_group import until
+from peer import PATIENCE
 from share_group import EARLIEST, ShareGroup
 
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
 OPEN, CLOSE = 0, -1
 BATCH_OPTIMIZED, RECORD_LIMIT = 0, 1
-#: MaxWaitMs when records are expected, and when none are.
+#: MaxWaitMs when records or an error are expected, and when neither is. Kafka initializes a partition during its first fetch.
 LONG_WAIT_MS, SHORT_WAIT_MS = 5000, 100
 #: The other fields of a ShareFetch request that renews locks must be zero.
 RENEWAL = {"IsRenewAck": True, "MaxWaitMs": 0, "MinBytes": 0, "MaxBytes": 0, "MaxRecords": 0, "BatchSize": 0}
@@ -36,8 +38,10 @@ def visit(group, suffix):
     with group.peer.connect() as connection:
         session = Session(*group.stable([suffix], "a"), connection=connection)
         yield session
+        connection.socket.shutdown(socket.SHUT_WR)
+        assert connection.is_closed(PATIENCE)
     session.member.leave(None)
-    settle()
+    settle(group.peer)
 
 
 class Session:
@@ -71,7 +75,9 @@ class Session:
 
     def receive(self, label):
         """Polls until there are records. Kafka does not always wake a waiting fetch when records are released."""
-        self.group.note(f"{self.member.name}: {label}", until("records", lambda: self.poll(None)))
+        acquired = until("records", lambda: self.poll(None))
+        self.group.note(label and f"{self.member.name}: {label}", acquired)
+        return acquired
 
     def take(self, label, count, **fields):
         return self.fetch(label, MaxRecords=count, BatchSize=count, ShareAcquireMode=RECORD_LIMIT, **fields)
