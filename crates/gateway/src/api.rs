@@ -100,6 +100,7 @@ macro_rules! apis {
     (@last $first:literal $second:literal) => { $second };
     (@OnePhase $name:ident, $module:ident, $ctx:ident, $version:ident, $request:ident) => {
         Box::pin(async move {
+            $ctx.wait_for_startup().await;
             let response = match $module::handle(&$ctx, $version, &$request).await {
                 Ok(response) => response,
                 Err(error) => {

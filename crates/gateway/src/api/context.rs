@@ -1,8 +1,9 @@
 //! What a handler may see.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use store::{StoreError, TopicRef};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use wire::ErrorCode;
 
@@ -12,10 +13,16 @@ use crate::{
     coordinator::CommitSource,
     error::{ApiError, store_error_code},
     fetch_session::FetchSessionCache,
-    net::{budget::AnswerMemory, request::Api},
+    net::{
+        budget::AnswerMemory,
+        request::{Api, Kind},
+    },
     operations::{Caller, Shared},
     share_session::ShareSessions,
 };
+
+/// Below the Java client's default `request.timeout.ms`, so that the client still receives the error message.
+const MAX_STARTUP_WAIT: Duration = Duration::from_secs(20);
 
 /// The fetch and share sessions of all Kafka connections.
 #[derive(Debug)]
@@ -51,6 +58,16 @@ pub(crate) struct RequestContext {
 }
 
 impl RequestContext {
+    /// Delays an admin request until the database is prepared, because librdkafka does not retry `REQUEST_TIMED_OUT`.
+    pub(crate) async fn wait_for_startup(&self) {
+        let is_admin_request = self.api.unavailable == ErrorCode::RequestTimedOut && self.api.kind != Kind::Session;
+        if is_admin_request && !self.shared.readiness.is_prepared() {
+            let prepared = self.disconnected.run_until_cancelled(self.shared.readiness.prepared());
+            // After a timeout, the handler reports why the database is unavailable.
+            let _ = Box::pin(timeout(MAX_STARTUP_WAIT, prepared)).await;
+        }
+    }
+
     /// The principal on whose behalf operations run.
     pub(crate) fn caller(&self) -> Caller<'_> {
         Caller { shared: &self.shared, session: &self.session, api: self.api.name, unavailable: self.api.unavailable }

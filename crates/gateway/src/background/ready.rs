@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use store::{AccessLevel, Drift, StoreError};
+use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::startup_settings;
@@ -10,6 +11,9 @@ use crate::{
     operations::{Shared, declared_topics},
     runtime::periodic::{Next, Periodic, always, never},
 };
+
+/// How often a gateway that started before PostgreSQL tries to connect.
+const CONNECT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// What has to be there before the first request: the schema, the ACLs and the declared topics.
 pub(crate) async fn prepare(shared: &Shared) -> Result<(), StoreError> {
@@ -64,6 +68,11 @@ pub(super) const PREPARATION: Periodic<Shared> = Periodic {
 };
 
 async fn prepare_once(shared: Arc<Shared>) -> Result<Next, StoreError> {
+    // Connecting takes no locks, so these attempts do not need the task's backoff.
+    while let Some(error) = shared.store.acquire().await.err().filter(StoreError::passes_by_itself) {
+        tell(&shared, Some(&error));
+        sleep(CONNECT_INTERVAL).await;
+    }
     let prepared = prepare(&shared).await;
     tell(&shared, prepared.as_ref().err());
     prepared.map(|()| Next::Never)

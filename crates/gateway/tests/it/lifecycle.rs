@@ -6,7 +6,7 @@ use std::{
 };
 
 use gateway::{Gateway, StartError, config::Config};
-use kafka_protocol::messages::{ApiVersionsRequest, MetadataRequest};
+use kafka_protocol::messages::{ApiVersionsRequest, CreateTopicsRequest, MetadataRequest};
 use local_postgres::StopMode;
 use testkit::{
     Client, LONG_WAIT_MS, TestDatabase, TestGateway, Wait, extend_timeouts, wait_for_lock_waiters, wait_until,
@@ -19,7 +19,7 @@ use tokio::{
 use crate::{
     metrics,
     roles::run,
-    samples::{batch, fetch, metadata, produce},
+    samples::{batch, creatable, create_partitions, fetch, metadata, produce},
     two_gateways::{Second, any_port, reserved_address},
 };
 
@@ -122,6 +122,25 @@ async fn a_start_without_postgres_is_made_up_for() {
     let declared = client.call(12, metadata("declared")).await;
     assert_eq!(declared.topics[0].partitions.len(), 3, "{declared:?}");
     assert_eq!(client.call(12, metadata("t")).await.topics[0].error_code, 0);
+}
+
+/// Compose starts both containers together, and librdkafka does not retry admin requests.
+#[tokio::test(flavor = "multi_thread")]
+async fn admin_requests_wait_for_a_gateway_that_started_before_postgres() {
+    let database = TestDatabase::on_private_server().await;
+    database.server().stop(StopMode::Fast).unwrap();
+    let declare = |config: &mut Config| config.server.topics.declared.topics = vec!["declared:3".parse().unwrap()];
+    let gateway = TestGateway::start_on(database, declare).await;
+    let (mut creator, mut resizer) = (gateway.client().await, gateway.client().await);
+    let started = Instant::now();
+    let create = creator.send(7, CreateTopicsRequest::default().with_topics(vec![creatable("new", 2)])).await;
+    let resize = resizer.send(3, create_partitions("declared", 4)).await;
+    assert_eq!(gateway.client().await.call(12, metadata("t")).await.topics[0].error_code, 5);
+    gateway.database().server().restart().unwrap();
+    let codes =
+        [creator.receive(create).await.topics[0].error_code, resizer.receive(resize).await.results[0].error_code];
+    // Only a machine that needs longer than the documented wait may see a timeout.
+    assert!(codes == [0, 0] || started.elapsed() >= Duration::from_secs(20), "{codes:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
