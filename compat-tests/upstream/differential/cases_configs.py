@@ -8,21 +8,27 @@ TOPIC, BROKER, LOGGER, CLIENT_METRICS, GROUP = 2, 4, 8, 16, 32
 SET, DELETE, APPEND, SUBTRACT = range(4)
 
 
+def set_group_configs(peer, group, configs):
+    """Prepares a case, so the response is not recorded."""
+    changes = [{"Name": name, "ConfigOperation": SET, "Value": str(value)} for name, value in configs.items()]
+    response = peer.call("IncrementalAlterConfigs", 1, {"Resources": [{"ResourceType": GROUP, "ResourceName": group, "Configs": changes}]})
+    assert response["Responses"][0]["ErrorCode"] == 0, response
+
+
 def settle(peer):
     """Waits until the broker has applied all earlier metadata changes, which Kafka does after it has responded.
 
     It applies them in order, in batches. The second marker cannot be in the same batch as an earlier change.
     """
-    resource = {"ResourceType": GROUP, "ResourceName": peer.name_of("marker")}
-    name = "consumer.heartbeat.interval.ms"
+    group, name = peer.name_of("marker"), "consumer.heartbeat.interval.ms"
+    resource = {"ResourceType": GROUP, "ResourceName": group, "ConfigurationKeys": [name]}
 
     def current():
-        (result,) = peer.call("DescribeConfigs", 4, {"Resources": [{**resource, "ConfigurationKeys": [name]}]})["Results"]
+        (result,) = peer.call("DescribeConfigs", 4, {"Resources": [resource]})["Results"]
         return result["Configs"][0]["Value"]
 
     for marker in ("5001", "5002"):
-        configs = [{"Name": name, "ConfigOperation": SET, "Value": marker}]
-        peer.call("IncrementalAlterConfigs", 1, {"Resources": [{**resource, "Configs": configs}]})
+        set_group_configs(peer, group, {name: marker})
         wait_for("the broker to apply a change", lambda marker=marker: current() == marker, PATIENCE, 0.01)
 
 

@@ -6,7 +6,7 @@ compared. A step without a label only prepares the next one.
 
 import itertools
 
-from cases_configs import GROUP, SET
+from cases_configs import set_group_configs
 from cases_groups import NOT_YET
 from peer import PATIENCE, UNKNOWN_ID
 from harness.wait import wait_for
@@ -164,12 +164,7 @@ class Group:
     def configure(self, heartbeat_interval_ms, **configs):
         """Sets `consumer.*` configurations. The heartbeat interval in responses shows when they have taken effect."""
         configs["heartbeat_interval_ms"] = heartbeat_interval_ms
-        changes = [
-            {"Name": "consumer." + name.replace("_", "."), "ConfigOperation": SET, "Value": str(value)} for name, value in configs.items()
-        ]
-        resource = {"ResourceType": GROUP, "ResourceName": self.id, "Configs": changes}
-        response = self.peer.call("IncrementalAlterConfigs", 1, {"Resources": [resource]})
-        assert response["Responses"][0]["ErrorCode"] == 0, response
+        set_group_configs(self.peer, self.id, {"consumer." + name.replace("_", "."): value for name, value in configs.items()})
         probe = self.member("probe")
         until("the group configuration", lambda: probe.join(None, [])["HeartbeatIntervalMs"] == heartbeat_interval_ms)
         probe.leave(None)

@@ -7,7 +7,7 @@ partition after it has initialized the partition's state in the background, so e
 import itertools
 
 import batch
-from cases_configs import GROUP, SET, TOPIC
+from cases_configs import SET, TOPIC, set_group_configs
 from consumer_group import LEAVE, Group, Topics, until
 from peer import UNKNOWN_ID
 
@@ -55,11 +55,7 @@ class ShareGroup(Group):
     def set_configs(self, configs):
         """A new heartbeat interval in the responses shows when the configurations have taken effect."""
         interval = next(self.intervals)
-        configs = {**configs, "share.heartbeat.interval.ms": interval}
-        changes = [{"Name": name, "ConfigOperation": SET, "Value": str(value)} for name, value in configs.items()]
-        resource = {"ResourceType": GROUP, "ResourceName": self.id, "Configs": changes}
-        response = self.peer.call("IncrementalAlterConfigs", 1, {"Resources": [resource]})
-        assert response["Responses"][0]["ErrorCode"] == 0, response
+        set_group_configs(self.peer, self.id, {**configs, "share.heartbeat.interval.ms": interval})
         probe = self.member("probe")
         until("the group configuration", lambda: probe.join(None, ["no such topic"])["HeartbeatIntervalMs"] == interval)
         probe.leave(None)
