@@ -111,7 +111,7 @@ def case_share_session_timeout(peer):
     started = time.monotonic()
     b.heartbeat(None)
     until("b to expire", lambda: a.heartbeat(None) and len(group.describe()["Members"]) == 1, interval=0.1)
-    group.note("not before the timeout", time.monotonic() - started >= EXPIRY_MS / 1000 - 0.01)
+    group.note("not before the timeout", time.monotonic() - started >= EXPIRY_MS / 1000)
     group.converge(a)
     group.describe("without b")
     b.heartbeat("expired")
