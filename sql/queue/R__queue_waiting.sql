@@ -147,9 +147,21 @@ BEGIN
             is_last := false;
             is_alone := false;
             has_changed := false;
-            FOR next IN SELECT w.ctid AS location, w AS waiting FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w
-                         WHERE w.queue_id = queue.id AND w.priority = p::smallint AND w.due_at <= (SELECT clock_timestamp()) AND w.first_seq + 0 < end_seq
-                         ORDER BY w.due_at, w.first_seq LIMIT least(max_records, 1000) LOOP
+            -- A share consumer gets the lowest offsets of the released records first. Sorting more rows would slow down every fetch of
+            -- a large backlog.
+            FOR next IN
+                WITH due AS MATERIALIZED (
+                    SELECT w.ctid AS location, w AS entry, is_share_consumer AND w.delivery_count > 0 AND w.key_hash IS NULL AS is_by_offset
+                      FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w
+                     WHERE w.queue_id = queue.id AND w.priority = p::smallint AND w.due_at <= (SELECT clock_timestamp()) AND w.first_seq + 0 < end_seq
+                     ORDER BY w.due_at, w.first_seq LIMIT least(max_records, 1000) + CASE WHEN is_share_consumer THEN 200 ELSE 0 END)
+                SELECT d.location, d.entry AS waiting, least(end_seq, CASE WHEN d.is_by_offset THEN lowest.until_seq END) AS until_seq
+                  FROM due d, (SELECT min((r.entry).due_at) AS due_at,
+                                      CASE WHEN count(*) > 1 THEN upper(__SCHEMA__.__PREFIX___kafka_queue_first(range_agg((r.entry).seqs), max_records)) END AS until_seq
+                                 FROM due r WHERE r.is_by_offset) lowest
+                 WHERE (d.is_by_offset AND (d.entry).first_seq >= lowest.until_seq) IS NOT TRUE
+                 ORDER BY CASE WHEN d.is_by_offset THEN lowest.due_at ELSE (d.entry).due_at END, (d.entry).first_seq
+            LOOP
                 waiting := next.waiting;
                 passed := passed + CASE WHEN waiting.is_estimate THEN least(upper(waiting.seqs) - waiting.first_seq, 2000) + 20 ELSE 20 END;
                 EXIT WHEN records > 0 AND (waiting.is_estimate OR waiting.delivery_count + 1 <> delivery_count OR waiting.last_error IS DISTINCT FROM last_error);
@@ -176,7 +188,7 @@ BEGIN
                         allowed := CASE WHEN is_alone THEN 1 ELSE least(allowed, greatest(1, __SCHEMA__.__PREFIX___kafka_queue_size(waiting.seqs) >> least(excess, 62))) END;
                     END IF;
                 END IF;
-                part := __SCHEMA__.__PREFIX___kafka_queue_first(waiting.seqs * int8multirange(int8range(NULL, end_seq)), allowed);
+                part := __SCHEMA__.__PREFIX___kafka_queue_first(waiting.seqs * int8multirange(int8range(NULL, next.until_seq)), allowed);
                 wanted := wanted + part;
                 records := records + __SCHEMA__.__PREFIX___kafka_queue_size(part);
                 locations := locations || next.location;

@@ -36,8 +36,8 @@ $$;
 -- Those at seqs and enqueued, if their key is that of the rows at by_seqs and by_enqueued, or if these are NULL. Returns how
 -- many. By index look-ups, whatever the statistics of a new table say.
 --
--- The last batch of an idempotent producer says which sequence comes next. So its last row stays, for a day as in Kafka
--- (producer.id.expiration.ms), with nothing in it and with the priority that no reader asks for.
+-- The last batch of an idempotent producer says which sequence comes next. So its last row stays for
+-- producer.id.expiration.ms, with nothing in it and with the priority that no reader asks for.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_remove_superseded(
     topic bigint, partition int, seqs bigint[], enqueued timestamptz[], by_seqs bigint[], by_enqueued timestamptz[])
 RETURNS bigint
@@ -285,7 +285,7 @@ BEGIN
         RETURN;
     END IF;
     IF state.swept_at < at - interval '1 day' THEN
-        PERFORM __SCHEMA__.__PREFIX___kafka_sweep_compacted(topic, at - interval '1 day');
+        PERFORM __SCHEMA__.__PREFIX___kafka_sweep_compacted(topic, at - (now() - __SCHEMA__.__PREFIX___kafka_producers_since()));
         UPDATE __SCHEMA__.__PREFIX___kafka_compaction c SET swept_at = at WHERE c.topic_id = topic;
     END IF;
     -- What is part of an open transaction is looked at when that has ended.

@@ -17,3 +17,24 @@ BEGIN
         || coalesce((SELECT configs FROM __SCHEMA__.__PREFIX___kafka_config WHERE resource_type = 'broker'), '{}');
 END
 $$;
+
+-- step: when the state of an idempotent producer expires
+-- Batches from before the returned time do not count (producer.id.expiration.ms). With less than the default of a day, an
+-- open transaction holds the time back, because its producer must remain known.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_producers_since()
+RETURNS timestamptz
+LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    expiration CONSTANT interval := interval '1 millisecond' * (
+        SELECT (c.configs->>'producer.id.expiration.ms')::bigint FROM __SCHEMA__.__PREFIX___kafka_config c
+         WHERE c.resource_type IN ('broker', 'broker-default', 'topic-static') AND c.configs->>'producer.id.expiration.ms' ~ '^[0-9]{1,10}$'
+         ORDER BY c.resource_type LIMIT 1);
+BEGIN
+    IF expiration < interval '24 hours' THEN
+        RETURN least(now() - expiration, (SELECT min(t.started_at) FROM __SCHEMA__.__PREFIX___kafka_transaction t WHERE t.state = 'Ongoing'));
+    END IF;
+    RETURN now() - coalesce(expiration, interval '24 hours');
+END
+$$;

@@ -112,7 +112,7 @@ pub(crate) enum Command {
     Users(UsersOptions),
     /// Check whether a running gateway is ready, for container health checks
     Health(HealthOptions),
-    /// Save an empty PostgreSQL cluster for `standalone --postgres-template`, typically when an image is built
+    /// Save a PostgreSQL cluster with the gateway's tables for `standalone --postgres-template`, typically when an image is built
     CreateTemplate {
         /// Directory to create
         dir: PathBuf,

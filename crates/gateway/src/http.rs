@@ -36,6 +36,8 @@ fn router(shared: Arc<Shared>, access: Access) -> Router {
         .route_layer(from_fn_with_state(Arc::new(access), access::check))
         .route("/health/live", get(health::live))
         .route("/health/ready", get(health::ready))
+        .route("/v1/status/ready", get(health::ready))
+        .route("/v1/cluster/health_overview", get(health::overview))
         .with_state(shared.clone())
         .merge(console::router(shared))
 }

@@ -31,7 +31,7 @@ pub(crate) mod transactions;
 pub(crate) mod users;
 
 pub(crate) use self::{
-    caller::Caller,
+    caller::{Caller, MutationQuota},
     listing::{ListRequest, Listing},
     schema_id::Part,
     shared::Shared,

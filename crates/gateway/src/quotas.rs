@@ -9,6 +9,7 @@ mod usage;
 
 use std::{
     collections::HashMap,
+    net::IpAddr,
     sync::{Arc, Mutex, PoisonError, RwLock},
     time::{Duration, Instant},
 };
@@ -85,6 +86,36 @@ impl Quotas {
     pub(crate) fn fetch_window(&self, user: &str, client_id: &str) -> Option<f64> {
         let (_, rate) = self.rates().find(QuotaKind::Fetch, user, client_id)?;
         Some(rate * WINDOW.as_secs_f64())
+    }
+
+    /// Counts created or deleted partitions (KIP-599). With `is_strict`, it counts nothing and returns `false` while the
+    /// client exceeds its quota.
+    pub(crate) fn allows_mutations(&self, user: &str, client_id: &str, partitions: i32, is_strict: bool) -> bool {
+        let Some((payer, rate)) = self.rates().find(QuotaKind::Mutation, user, client_id) else { return true };
+        let is_allowed = !is_strict || self.pay(payer.clone(), 0.0, rate, LONGEST_WAIT).is_zero();
+        self.pay(payer, if is_allowed { partitions.into() } else { 0.0 }, rate, LONGEST_WAIT);
+        is_allowed
+    }
+
+    /// Counts a new connection (KIP-612).
+    ///
+    /// # Errors
+    /// The address exceeds its quota. The connection is to be closed after the returned time.
+    pub(crate) fn charge_connection(&self, address: IpAddr) -> Result<(), Duration> {
+        let Some(rate) = self.rates().of_address(address) else { return Ok(()) };
+        let payer = Payer::of_connections(Some(address));
+        match self.pay(payer.clone(), 0.0, rate, LONGEST_WAIT) {
+            Duration::ZERO => {
+                self.pay(payer, 1.0, rate, LONGEST_WAIT);
+                Ok(())
+            }
+            wait => Err(wait.min(LONGEST_WAIT_FOR_TIME)),
+        }
+    }
+
+    /// Counts a new connection against a rate for all listeners, and returns the pause before the next one is accepted.
+    pub(crate) fn pace_connections(&self, rate: u32) -> Duration {
+        self.pay(Payer::of_connections(None), 1.0, rate.into(), LONGEST_WAIT_FOR_TIME)
     }
 
     fn rates(&self) -> Arc<Rates> {

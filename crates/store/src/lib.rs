@@ -47,8 +47,8 @@ pub use database::{PoolUse, Tables};
 pub use error::{Backoff, StoreError};
 pub use groups::{
     Committed, DeletedGroup, GroupEntry, GroupRevision, GroupUpdate, GroupUse, Groups, Lag, LiveGroup, NewOffset,
-    OffsetCommit, OffsetQuery, PartitionHold, RegisteredConsumer, Registration, StoredGroup, StoredMembers,
-    StoredOffset, StuckAhead, UpdateConflict,
+    OffsetCommit, OffsetQuery, OffsetsRecord, OffsetsTopic, OffsetsValue, PartitionHold, RegisteredConsumer,
+    Registration, StoredGroup, StoredMembers, StoredOffset, StuckAhead, UpdateConflict,
 };
 pub use log::{
     ActiveProducer, Append, AppendError, AppendReply, Appended, Fetched, Isolation, Log, LogCounts, LogEnd,

@@ -18,7 +18,7 @@ use crate::{
     conversion::Conversion,
     database::{Database, PoolUse, Tables},
     error::StoreError,
-    groups::Groups,
+    groups::{Groups, OffsetsTopic},
     locator::Locator,
     log::{Log, LogEnd},
     offset::Offset,
@@ -39,6 +39,7 @@ pub struct Store {
     pub log: Log,
     pub browser: Browser,
     pub groups: Groups,
+    pub offsets_topic: OffsetsTopic,
     pub queues: Queues,
     pub queue_sweeper: QueueSweeper,
     pub queue_upkeep: QueueUpkeep,
@@ -105,6 +106,7 @@ impl Store {
             log,
             browser: Browser::new(db.clone(), locator.clone()),
             groups,
+            offsets_topic: OffsetsTopic::new(db.clone()),
             queues: Queues::new(db.clone()),
             cluster,
             catalog: Catalog::new(db.clone(), locator, move |topic_id| forgetful.forget_topic(topic_id)),
@@ -119,6 +121,20 @@ impl Store {
             stalled_sessions: Arc::new(StalledSessions::new(db.clone())),
             db,
         })
+    }
+
+    /// Like [`Log::ends`], and also for [`OffsetsTopic::PARTITION`].
+    ///
+    /// # Errors
+    /// If a query fails.
+    pub async fn log_ends(&self, partitions: &[PartitionKey]) -> Result<HashMap<PartitionKey, LogEnd>, StoreError> {
+        let stored: Vec<_> = partitions.iter().copied().filter(|key| *key != OffsetsTopic::PARTITION).collect();
+        let mut ends = self.log.ends(&stored).await?;
+        if stored.len() < partitions.len() {
+            let (start, end) = self.offsets_topic.bounds(Offset::ZERO).await?;
+            ends.insert(OffsetsTopic::PARTITION, LogEnd::new(start, end));
+        }
+        Ok(ends)
     }
 
     /// Subjects writes to the lease and the memory budget of a gateway. Only the first call has an effect.

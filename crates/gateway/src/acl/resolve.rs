@@ -5,7 +5,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use store::{PartitionKey, Store, StoreError, Topic, TopicRef};
+use store::{OffsetsTopic, PartitionKey, Store, StoreError, Topic, TopicRef};
 use wire::{ErrorCode, is_internal_topic};
 
 use crate::acl::{Client, Operation, Resource};
@@ -22,7 +22,11 @@ pub(crate) struct Resolver {
 
 /// A topic of a request, or the code that the client gets for it.
 #[derive(Debug)]
-pub(crate) struct Resolved(Result<Arc<Topic>, ErrorCode>);
+pub(crate) struct Resolved {
+    topic: Result<Arc<Topic>, ErrorCode>,
+    /// The client may access `__consumer_offsets`, which is an error unless the handler supports it.
+    is_offsets_topic: bool,
+}
 
 impl Resolver {
     pub(crate) fn new(store: Store) -> Self {
@@ -40,11 +44,16 @@ impl Resolver {
         wanted: &[TopicRef<'_>],
     ) -> Result<Vec<Resolved>, StoreError> {
         let found = self.store.catalog.find(wanted).await?;
-        Ok(found
-            .into_iter()
-            .zip(wanted)
-            .map(|(topic, wanted)| Resolved(judge(client, operation, *wanted, topic)))
-            .collect())
+        let resolve = |(topic, wanted): (Option<Arc<Topic>>, &TopicRef<'_>)| {
+            let built_in = || Some(OffsetsTopic::topic()).filter(|topic| is_named(topic, *wanted));
+            match judge(client, operation, *wanted, topic.or_else(built_in)) {
+                Ok(topic) if topic.id == OffsetsTopic::PARTITION.topic_id => {
+                    Resolved { topic: Err(ErrorCode::InvalidTopicException), is_offsets_topic: true }
+                }
+                topic => Resolved { topic, is_offsets_topic: false },
+            }
+        };
+        Ok(found.into_iter().zip(wanted).map(resolve).collect())
     }
 
     /// The same for partitions of each topic, up to the highest index that the client has named. One that is not there may
@@ -88,6 +97,27 @@ impl Resolver {
         topics.retain(is_told);
         Ok(topics)
     }
+
+    /// The topics that Metadata lists. `__consumer_offsets` is among them once a client has read it.
+    ///
+    /// # Errors
+    /// As [`Resolver::all`].
+    pub(crate) async fn all_described(&self, client: Client<'_>) -> Result<Vec<Arc<Topic>>, StoreError> {
+        let (topics, is_listed) =
+            tokio::join!(self.all(client, Operation::Describe), Box::pin(self.store.offsets_topic.has_records()));
+        let mut topics = topics?;
+        if is_listed
+            && client.is_allowed(Operation::Describe, Resource::Topic(OffsetsTopic::NAME))
+            && topics.iter().all(|topic| topic.name != OffsetsTopic::NAME)
+        {
+            topics.push(OffsetsTopic::topic());
+        }
+        Ok(topics)
+    }
+}
+
+fn is_named(topic: &Topic, wanted: TopicRef<'_>) -> bool {
+    wanted == TopicRef::Name(&topic.name) || wanted == TopicRef::Id(topic.topic_id)
 }
 
 fn judge(
@@ -117,22 +147,31 @@ fn judge(
 
 impl From<ErrorCode> for Resolved {
     fn from(code: ErrorCode) -> Self {
-        Self(Err(code))
+        Self { topic: Err(code), is_offsets_topic: false }
     }
 }
 
 impl Resolved {
+    /// For handlers that support `__consumer_offsets`, which has no rows in the topic and message tables.
+    pub(crate) fn with_offsets_topic(mut topics: Vec<Self>) -> Vec<Self> {
+        topics
+            .iter_mut()
+            .filter(|found| found.is_offsets_topic)
+            .for_each(|found| found.topic = Ok(OffsetsTopic::topic()));
+        topics
+    }
+
     /// # Errors
     /// UNKNOWN_TOPIC_OR_PARTITION or, of an id, UNKNOWN_TOPIC_ID; TOPIC_AUTHORIZATION_FAILED; INVALID_TOPIC_EXCEPTION
     /// for a write to a topic of Kafka's own.
     pub(crate) fn topic(&self) -> Result<&Arc<Topic>, ErrorCode> {
-        self.0.as_ref().map_err(|code| *code)
+        self.topic.as_ref().map_err(|code| *code)
     }
 
     /// # Errors
     /// As [`Resolved::topic`].
     pub(crate) fn into_topic(self) -> Result<Arc<Topic>, ErrorCode> {
-        self.0
+        self.topic
     }
 
     /// # Errors

@@ -1,9 +1,8 @@
-//! AlterClientQuotas: sets and removes quotas of users and client ids (KIP-546; Kafka: `ClientQuotaControlManager`).
+//! AlterClientQuotas: sets and removes quotas of users, client ids and addresses (KIP-546; Kafka: `ClientQuotaControlManager`).
 //!
-//! Deliberate difference: quotas that nobody would see to are INVALID_REQUEST, which is
-//! `controller_mutation_rate`, and `connection_creation_rate` of addresses.
+//! Deliberate difference: the name of an `ip` entity must be an address. Kafka also resolves host names.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, net::IpAddr};
 
 use kafka_protocol::{
     messages::{
@@ -93,16 +92,12 @@ impl Alteration {
         let mut entity = QuotaEntity::new();
         for part in &entry.entity {
             let (kind, name) = (part.entity_type.as_str(), part.entity_name.as_ref().map(StrBytes::as_str));
-            if kind == "ip" {
-                return Err(Refusal::invalid_request(
-                    "quotas for entity type ip are not supported; use --max-connections-per-ip to limit connections \
-                     per address"
-                        .to_owned(),
-                ));
+            if let Some(name) = name.filter(|name| kind == "ip" && name.parse::<IpAddr>().is_err()) {
+                return Err(Refusal::invalid_request(format!("{name} is not a valid IP address")));
             }
-            if !["user", "client-id"].contains(&kind) {
+            if !["user", "client-id", "ip"].contains(&kind) {
                 return Err(Refusal::invalid_request(format!(
-                    "unsupported quota entity type {kind}; use user or client-id"
+                    "unsupported quota entity type {kind}; use user, client-id or ip"
                 )));
             }
             if name == Some("") {
@@ -116,8 +111,11 @@ impl Alteration {
         }
         if entity.is_empty() {
             return Err(Refusal::invalid_request(
-                "the quota entity is empty; specify a user, a client-id or both".to_owned(),
+                "the quota entity is empty; specify a user, a client-id, both or an ip".to_owned(),
             ));
+        }
+        if entity.contains_key("ip") && entity.len() > 1 {
+            return Err(Refusal::invalid_request("entity type ip cannot be combined with user or client-id"));
         }
         let mut alteration = Self { entity, set: BTreeMap::new(), remove: Vec::new() };
         for op in &entry.ops {
@@ -135,10 +133,12 @@ impl Alteration {
             self.remove.push(name.to_owned());
             return Ok(());
         }
-        let Some(quota) = Quota::ALL.into_iter().find(|quota| quota.name == name) else {
-            let known = Quota::ALL.map(|quota| quota.name).join(", ");
+        let supported =
+            || Quota::ALL.into_iter().filter(|quota| quota.is_for_addresses() == self.entity.contains_key("ip"));
+        let Some(quota) = supported().find(|quota| quota.name == name) else {
+            let known = supported().map(|quota| quota.name).collect::<Vec<_>>().join(", ");
             return Err(Refusal::invalid_request(format!(
-                "quota {name} is not supported; the supported quotas are {known}"
+                "quota {name} is not supported; the supported quotas for this entity are {known}"
             )));
         };
         if !op.value.is_finite() || op.value <= 0.0 {
@@ -178,12 +178,14 @@ mod tests {
         assert_eq!(refusal(&[user, ("client-id", None)], &[fine, ("request_percentage", 0.5)]), None);
         for (entity, ops) in [
             (&[][..], &[fine][..]),
-            (&[("ip", Some("127.0.0.1"))], &[("connection_creation_rate", 1.0)]),
+            (&[("ip", Some("127.0.0.1"))], &[fine]),
+            (&[("ip", Some("a host"))], &[("connection_creation_rate", 1.0)]),
+            (&[user, ("ip", None)], &[]),
             (&[("group", Some("g"))], &[fine]),
             (&[("user", Some(""))], &[fine]),
             (&[user, user], &[fine]),
             (&[user], &[fine, fine]),
-            (&[user], &[("controller_mutation_rate", 1.0)]),
+            (&[user], &[("connection_creation_rate", 1.0)]),
             (&[user], &[("producer_byte_rate", 1.5)]),
             (&[user], &[("producer_byte_rate", 0.0)]),
             (&[user], &[("request_percentage", f64::NAN)]),

@@ -43,7 +43,7 @@ pub(crate) fn leadership(ctx: &RequestContext) -> Option<Arc<Leadership>> {
         return Some(known);
     }
     let leaders: Vec<_> = known.leaders.iter().filter(|node| is_reached(node)).cloned().collect();
-    (!leaders.is_empty()).then(|| Arc::new(Leadership { epoch: known.epoch, leaders }))
+    (!leaders.is_empty()).then(|| Arc::new(Leadership { epoch: known.epoch, leaders, slots: known.slots.clone() }))
 }
 
 /// This gateway, under the address of the listener that the client has come by.

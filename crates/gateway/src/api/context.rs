@@ -17,7 +17,7 @@ use crate::{
         budget::AnswerMemory,
         request::{Api, Kind},
     },
-    operations::{Caller, Shared},
+    operations::{Caller, MutationQuota, Shared},
     share_session::ShareSessions,
 };
 
@@ -70,7 +70,19 @@ impl RequestContext {
 
     /// The principal on whose behalf operations run.
     pub(crate) fn caller(&self) -> Caller<'_> {
-        Caller { shared: &self.shared, session: &self.session, api: self.api.name, unavailable: self.api.unavailable }
+        Caller {
+            shared: &self.shared,
+            session: &self.session,
+            api: self.api.name,
+            unavailable: self.api.unavailable,
+            mutation_quota: None,
+        }
+    }
+
+    /// The same for a request that creates or deletes partitions.
+    pub(crate) fn mutating_caller(&self, is_strict: bool) -> Caller<'_> {
+        let client_id = self.client_id.as_deref().unwrap_or_default();
+        Caller { mutation_quota: Some(MutationQuota { client_id, is_strict }), ..self.caller() }
     }
 
     pub(crate) fn commit_source(&self) -> CommitSource<'_> {

@@ -20,9 +20,12 @@ use crate::{
     operations::topics::{self, PartitionIncrease},
 };
 
+/// First version with THROTTLING_QUOTA_EXCEEDED (KIP-599).
+const STRICT_QUOTA: i16 = 3;
+
 pub(super) async fn handle(
     ctx: &RequestContext,
-    _version: i16,
+    version: i16,
     request: &CreatePartitionsRequest,
 ) -> Result<CreatePartitionsResponse, ApiError> {
     let mut counts: HashMap<&str, usize> = HashMap::new();
@@ -31,7 +34,10 @@ pub(super) async fn handle(
     }
     let unique = request.topics.iter().filter(|topic| counts[topic.name.as_str()] == 1);
     let increases: Vec<_> = unique.map(increase).collect();
-    let mut added = topics::add_partitions(ctx.caller(), &increases, request.validate_only).await?.into_iter();
+    let mut added =
+        topics::add_partitions(ctx.mutating_caller(version >= STRICT_QUOTA), &increases, request.validate_only)
+            .await?
+            .into_iter();
     // A name that appears more than once has one result.
     let results = request.topics.iter().filter_map(|topic| match counts.remove(topic.name.as_str())? {
         1 => Some(told(topic, added.next()?)),

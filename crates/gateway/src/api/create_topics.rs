@@ -34,6 +34,9 @@ const DESCRIBED: i16 = 5;
 /// As the broker has it by default. KIP-464 gives it to clients from v4 on; Kafka takes it in all versions.
 const BROKER_DEFAULT: i32 = -1;
 
+/// First version with THROTTLING_QUOTA_EXCEEDED (KIP-599).
+const STRICT_QUOTA: i16 = 6;
+
 pub(super) async fn handle(
     ctx: &RequestContext,
     version: i16,
@@ -47,7 +50,12 @@ pub(super) async fn handle(
     let specs = unique.map(|topic| spec(topic, ctx.shared.config.topics.num_partitions)).collect();
     let outcome = async {
         let brokers = BrokerConfigs::read(&ctx.shared.store.catalog, &ctx.shared.config).await?;
-        Ok((brokers, topic_creation::create_topics(ctx.caller(), specs, request.validate_only).await?.into_iter()))
+        Ok((
+            brokers,
+            topic_creation::create_topics(ctx.mutating_caller(version >= STRICT_QUOTA), specs, request.validate_only)
+                .await?
+                .into_iter(),
+        ))
     };
     let (brokers, mut created) = match outcome.await {
         Ok(outcome) => outcome,

@@ -21,6 +21,9 @@ const BY_ID: i16 = 6;
 /// First version with words for an error (KIP-599).
 const MESSAGES: i16 = 5;
 
+/// First version with THROTTLING_QUOTA_EXCEEDED (KIP-599).
+const STRICT_QUOTA: i16 = 5;
+
 pub(super) async fn handle(
     ctx: &RequestContext,
     version: i16,
@@ -28,7 +31,7 @@ pub(super) async fn handle(
 ) -> Result<DeleteTopicsResponse, ApiError> {
     let states = states(version, request);
     let named: Vec<_> = states.iter().flat_map(asked).collect();
-    let mut deleted = match topics::delete_topics(ctx.caller(), &named).await {
+    let mut deleted = match topics::delete_topics(ctx.mutating_caller(version >= STRICT_QUOTA), &named).await {
         Err(ApiError::Code(ErrorCode::TopicDeletionDisabled)) if version < 3 => Err(ErrorCode::InvalidRequest)?,
         deleted => deleted?.into_iter(),
     };

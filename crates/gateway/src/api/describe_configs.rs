@@ -40,7 +40,7 @@ pub(super) async fn handle(
     request: &DescribeConfigsRequest,
 ) -> Result<DescribeConfigsResponse, ApiError> {
     let topics = request.resources.iter().flat_map(topic);
-    let mut topics = ctx.resolve(Operation::DescribeConfigs, topics).await?.into_iter();
+    let mut topics = Resolved::with_offsets_topic(ctx.resolve(Operation::DescribeConfigs, topics).await?).into_iter();
     let wanted: Vec<_> = request.resources.iter().filter_map(named).collect();
     let mut set = ctx.shared.store.catalog.configs(&wanted).await?.into_iter();
     let brokers = BrokerConfigs::read(&ctx.shared.store.catalog, &ctx.shared.config).await?;

@@ -1,7 +1,7 @@
-//! DescribeProducers: idempotent producers that have written to a partition within a day (KIP-664).
+//! DescribeProducers: idempotent producers that have written to a partition and have not expired (KIP-664).
 //!
-//! They are read from their last batches (storage.md D6), whichever gateway wrote those. A day is how long Kafka knows a
-//! producer by default (`producer.id.expiration.ms`); one whose records are all gone is not told. Any
+//! They are read from their last batches (storage.md D6), whichever gateway wrote those. A producer expires after
+//! `producer.id.expiration.ms`; one whose records are all gone is not told. Any
 //! gateway answers for any partition.
 
 use std::collections::HashMap;
@@ -14,7 +14,11 @@ use kafka_protocol::messages::{
 use store::{ActiveProducer, Offset, PartitionKey, TopicRef};
 use wire::{ErrorCode, TopicName};
 
-use crate::{acl::Operation, api::RequestContext, error::ApiError};
+use crate::{
+    acl::{Operation, Resolved},
+    api::RequestContext,
+    error::ApiError,
+};
 
 /// No coordinator has written a marker: transactions end without.
 const NO_COORDINATOR: i32 = -1;
@@ -25,7 +29,7 @@ pub(super) async fn handle(
     request: &DescribeProducersRequest,
 ) -> Result<DescribeProducersResponse, ApiError> {
     let names = request.topics.iter().map(|topic| TopicRef::Name(&topic.name));
-    let topics = ctx.resolve(Operation::Read, names).await?;
+    let topics = Resolved::with_offsets_topic(ctx.resolve(Operation::Read, names).await?);
     let asked = || request.topics.iter().zip(&topics);
     let keys: Vec<PartitionKey> = asked()
         .flat_map(|(asked, topic)| asked.partition_indexes.iter().flat_map(|index| topic.partition(*index)))

@@ -1,7 +1,7 @@
 //! DescribeQuorum: who agrees on the metadata (KIP-595, KIP-836, KIP-853).
 //!
 //! There is no Raft: the metadata is in Postgres, which all gateways read. So all of them are voters and none is behind,
-//! the leader is the gateway that was asked, as in Metadata, and what is counted are the leader epochs. Any partition but
+//! the leader is the one with the lowest ID, and what is counted are the leader epochs. Any partition but
 //! that of `__cluster_metadata` is unknown (Kafka: `KafkaRaftClient.handleDescribeQuorumRequest`).
 
 use kafka_protocol::{
@@ -45,7 +45,7 @@ pub(super) async fn handle(
     let voters = broker::all(ctx, leadership.as_deref());
     let partition = PartitionData::default()
         .with_error_message(None)
-        .with_leader_id(broker::own(ctx).id)
+        .with_leader_id(voters.first().map_or(broker::own(ctx).id, |voter| voter.id))
         .with_leader_epoch(epoch)
         .with_high_watermark(epoch.into())
         .with_current_voters(voters.iter().map(|voter| replica(voter, epoch, now_ms())).collect());

@@ -24,7 +24,7 @@ use store::{Leadership, Topic, TopicRef};
 use wire::ErrorCode;
 
 use crate::{
-    acl::{Operation, Resource},
+    acl::{Operation, Resolved, Resource},
     api::{RequestContext, broker},
     error::ApiError,
     membership::leader::replicas,
@@ -97,14 +97,14 @@ pub(super) fn error_response(
 /// From the topic `first` on, by name: those that are named, or all.
 async fn find(ctx: &RequestContext, named: Vec<&str>, first: &str) -> Result<Vec<(String, Found)>, ApiError> {
     if named.is_empty() {
-        let mut topics = ctx.shared.resolver.all(ctx.client(), Operation::Describe).await?;
+        let mut topics = ctx.shared.resolver.all_described(ctx.client()).await?;
         topics.retain(|topic| topic.name.as_str() >= first);
         // Not by the order of the database, whose collation is its own.
         topics.sort_by(|a, b| a.name.cmp(&b.name));
         return Ok(topics.into_iter().map(|topic| (topic.name.clone(), Ok(topic))).collect());
     }
     let found = ctx.resolve(Operation::Describe, named.iter().map(|name| TopicRef::Name(name))).await?;
-    let found = named.iter().zip(found).map(|(name, topic)| {
+    let found = named.iter().zip(Resolved::with_offsets_topic(found)).map(|(name, topic)| {
         let unknown = |code| wire::TopicName::parse(name).map_or(ErrorCode::InvalidTopicException, |_| code);
         ((*name).to_owned(), topic.into_topic().map_err(unknown))
     });
@@ -132,6 +132,7 @@ fn described(
     DescribeTopicPartitionsResponseTopic::default()
         .with_name(Some(topic_name(&topic.name)))
         .with_topic_id(topic.topic_id)
+        .with_is_internal(wire::is_internal_topic(&topic.name))
         .with_partitions((start..end).map(partition).collect())
         .with_topic_authorized_operations(ctx.client().authorized_operations(Resource::Topic(&topic.name), true))
 }

@@ -16,7 +16,7 @@ use store::TopicRef;
 use wire::ErrorCode;
 
 use crate::{
-    acl::{Operation, Resource},
+    acl::{Operation, Resolved, Resource},
     api::RequestContext,
     error::ApiError,
 };
@@ -43,7 +43,7 @@ pub(super) async fn handle(
         }
         Some(asked) => {
             let names = asked.iter().map(|topic| TopicRef::Name(&topic.topic));
-            let topics = ctx.resolve(Operation::ClusterAction, names).await?;
+            let topics = Resolved::with_offsets_topic(ctx.resolve(Operation::ClusterAction, names).await?);
             let results = asked.iter().zip(&topics).map(|(asked, topic)| {
                 result(asked, |index| topic.partition(index).err().unwrap_or(ErrorCode::ElectionNotNeeded))
             });

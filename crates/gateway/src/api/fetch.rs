@@ -20,6 +20,7 @@
 //!
 //! Rules: `ReplicaManager.fetchMessages`, `readFromLog`, `FetchManager`; KIP-74 for the byte limits.
 
+mod offsets_topic;
 mod prefetch;
 
 use std::{sync::LazyLock, time::Duration};
@@ -29,7 +30,7 @@ use kafka_protocol::messages::{
     BrokerId, FetchRequest, FetchResponse, TopicName,
     fetch_response::{EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData},
 };
-use store::{Isolation, LogEnd, Offset, PartitionKey, ReadError, ReadLimit, Reader, StoreError, Topic};
+use store::{Isolation, LogEnd, Offset, OffsetsTopic, PartitionKey, ReadError, ReadLimit, Reader, StoreError, Topic};
 use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
 use wire::{
@@ -239,7 +240,8 @@ async fn read(
     let space = reserve(ctx, session, max_bytes, deadline).await;
     let limit = space.as_ref().map_or(0, AnswerSpace::bytes);
     let mut read = Read { answers: Vec::new(), bytes: 0, there: 0, limit };
-    let keys: Vec<PartitionKey> = session.due().flat_map(|(number, _)| session.key(number)).collect();
+    let keys = session.due().flat_map(|(number, _)| session.key(number));
+    let keys: Vec<PartitionKey> = keys.filter(|key| *key != OffsetsTopic::PARTITION).collect();
     let ends = ctx.shared.store.log.last_ends(&keys).await;
     let turns_away = ctx.shared.shutdown.turns_away();
     let is_elsewhere = !rack.is_empty() && ctx.shared.config.broker_rack.as_deref() != Some(rack);
@@ -255,12 +257,20 @@ async fn read(
                 return Err(ErrorCode::NotLeaderOrFollower);
             }
             let ends = ends.as_ref().map_err(|error| code(ctx, error))?;
-            Ok((key, *ends.get(&key).ok_or(ErrorCode::UnknownTopicOrPartition)?))
+            let end = ends.get(&key).copied();
+            if end.is_none() && key != OffsetsTopic::PARTITION {
+                return Err(ErrorCode::UnknownTopicOrPartition);
+            }
+            Ok((key, end))
         });
+        let left = if is_done { 0 } else { read.limit.saturating_sub(read.bytes) };
+        let at_least_one = read.bytes == 0 && read.limit > 0;
+        let limit = ReadLimit { max_bytes: partition.max_bytes.min(left), at_least_one };
         let (answer, is_cut) = match (key, leader_epoch::error(partition.leader_epoch, session.leader_epoch())) {
             (Err(code), _) | (_, Some(code)) => (without_records(partition.index, code, None), false),
-            (Ok((_, end)), None) if is_done => (answered(partition.index, end, Bytes::new()), false),
-            (Ok((key, end)), None) => {
+            (Ok((_, None)), None) => (read_offsets_topic(ctx, partition, limit).await, false),
+            (Ok((_, Some(end))), None) if is_done => (answered(partition.index, end, Bytes::new()), false),
+            (Ok((key, Some(end))), None) => {
                 let topic = session.topic(number).1;
                 let nearer = leadership.as_deref().zip(topic).filter(|_| end.contains(partition.offset));
                 let nearer = nearer.and_then(|(leadership, topic)| {
@@ -271,9 +281,6 @@ async fn read(
                     read.answers.push((number, answer));
                     continue;
                 }
-                let left = read.limit.saturating_sub(read.bytes);
-                let at_least_one = read.bytes == 0 && read.limit > 0;
-                let limit = ReadLimit { max_bytes: partition.max_bytes.min(left), at_least_one };
                 let is_compacted = topic.is_some_and(|topic| topic.config.compacted);
                 if let Some(prefetcher) = &mut prefetcher {
                     prefetcher.start_after(key, left);
@@ -333,6 +340,14 @@ async fn read_partition(
             tracing::debug!(%error, ?key, "fetch failed");
             (without_records(partition.index, code(ctx, &error), None), false)
         }
+    }
+}
+
+async fn read_offsets_topic(ctx: &RequestContext, partition: &SessionPartition, limit: ReadLimit) -> PartitionData {
+    match Box::pin(offsets_topic::read(&ctx.shared.store, partition.offset, limit)).await {
+        Ok((end, Some(records))) => answered(partition.index, end, records),
+        Ok((end, None)) => without_records(partition.index, ErrorCode::OffsetOutOfRange, Some(end)),
+        Err(error) => without_records(partition.index, code(ctx, &error), None),
     }
 }
 

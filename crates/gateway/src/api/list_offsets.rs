@@ -8,7 +8,7 @@
 //! Rules: `ListOffsetsRequest.java` (KIP-79), `Partition.fetchOffsetForTimestamp`; −3 is KIP-734,
 //! −4 is KIP-405, −5 KIP-1005. Nothing is looked up elsewhere, so the time-out of version 10 has no use.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 
 use futures::FutureExt;
 use kafka_protocol::messages::{
@@ -16,11 +16,15 @@ use kafka_protocol::messages::{
     list_offsets_request::ListOffsetsPartition,
     list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse},
 };
-use store::{LogEnd, Offset, PartitionKey, Store, StoreError, TopicRef};
+use store::{LogEnd, Offset, OffsetAndTimestamp, OffsetsTopic, PartitionKey, Store, StoreError, TopicRef};
 use wire::ErrorCode;
 
 use super::{fetch::isolation, leader_epoch, side_by_side::side_by_side};
-use crate::{acl::Operation, api::RequestContext, error::ApiError};
+use crate::{
+    acl::{Operation, Resolved},
+    api::RequestContext,
+    error::ApiError,
+};
 
 /// First version whose answers tell the leader epoch (KIP-320).
 const FIRST_WITH_EPOCH: i16 = 4;
@@ -50,12 +54,12 @@ pub(super) async fn handle(
     let epoch = leader_epoch::present(ctx, named).await?;
     let names = request.topics.iter();
     let names = names.map(|t| (TopicRef::Name(&t.name), t.partitions.iter().map(|p| p.partition_index)));
-    let topics = ctx.resolve_partitions(Operation::Describe, names).await?;
+    let topics = Resolved::with_offsets_topic(ctx.resolve_partitions(Operation::Describe, names).await?);
     let keys = request.topics.iter().zip(&topics).flat_map(|(asked, topic)| {
         asked.partitions.iter().flat_map(|partition| topic.partition(partition.partition_index))
     });
     let wanted: Vec<_> = keys.collect();
-    let ends = if wanted.is_empty() { HashMap::new() } else { store.log.ends(&wanted).await? };
+    let ends = store.log_ends(&wanted).await?;
 
     let twice = named_twice(&wanted);
     let mut answers = Vec::with_capacity(wanted.len());
@@ -143,14 +147,22 @@ async fn find(
     end: LogEnd,
     until: Offset,
 ) -> Result<Option<(i64, i64)>, Failure> {
-    let record = match asked {
+    let timestamp = match asked {
         LATEST => return Ok(Some((until.get(), -1))),
         EARLIEST => return Ok(Some((end.start.get(), -1))),
         EARLIEST_LOCAL if version >= FIRST_EARLIEST_LOCAL => return Ok(Some((end.start.get(), -1))),
         LATEST_TIERED if version >= FIRST_LATEST_TIERED => return Ok(None),
-        MAX_TIMESTAMP if version >= FIRST_MAX_TIMESTAMP => store.log.offset_of_max_timestamp(key, end).await,
-        timestamp if timestamp >= 0 => store.log.offset_for_timestamp(key, timestamp, end).await,
+        MAX_TIMESTAMP if version >= FIRST_MAX_TIMESTAMP => None,
+        timestamp if timestamp >= 0 => Some(timestamp),
         _ => return Err(Failure::Code(ErrorCode::UnsupportedVersion)),
+    };
+    let record = match timestamp {
+        _ if key == OffsetsTopic::PARTITION => {
+            let found = store.offsets_topic.find(timestamp).await;
+            found.map(|found| found.map(|(offset, timestamp)| OffsetAndTimestamp { offset, timestamp }))
+        }
+        None => store.log.offset_of_max_timestamp(key, end).await,
+        Some(timestamp) => store.log.offset_for_timestamp(key, timestamp, end).await,
     };
     // Looked for in the whole log, and not told if the reader may not read so far (Kafka: `Partition.fetchOffsetForTimestamp`).
     let record = record.map_err(Failure::Store)?.filter(|record| record.offset < until);

@@ -1,5 +1,5 @@
 //! ListTransactions: the transactional ids that are in use, by state, producer, duration or a pattern (KIP-664, KIP-994,
-//! KIP-1152). Every gateway coordinates all of them, so a client that asks each of several gets each several times.
+//! KIP-1152). Clients combine the responses of all brokers, so only one gateway lists each ID.
 //!
 //! States that do not exist are told (Kafka: `TransactionStateManager.listTransactionStates`), and a pattern that is no
 //! regular expression is refused.
@@ -16,8 +16,9 @@ use wire::ErrorCode;
 
 use crate::{
     acl::{Operation, Resource},
-    api::RequestContext,
+    api::{RequestContext, broker},
     error::ApiError,
+    membership::leader::transaction_lister,
     parsing::re2,
 };
 
@@ -40,9 +41,11 @@ pub(super) async fn handle(
 ) -> Result<ListTransactionsResponse, ApiError> {
     // The whole id must match, and an empty pattern is none.
     let pattern = request.transactional_id_pattern.as_ref().filter(|pattern| !pattern.is_empty());
+    let leadership = broker::leadership(ctx).ok_or(ErrorCode::CoordinatorLoadInProgress)?;
     let is_wanted = |transaction: &DescribedTransaction| {
         let (states, ids) = (&request.state_filters, &request.producer_id_filters);
-        (states.is_empty() || states.iter().any(|state| state.as_str() == transaction.state.name()))
+        transaction_lister(&leadership, &transaction.transactional_id) == Some(ctx.shared.config.node_id)
+            && (states.is_empty() || states.iter().any(|state| state.as_str() == transaction.state.name()))
             && (ids.is_empty() || ids.iter().any(|id| id.0 == transaction.producer.id))
             && (request.duration_filter < 0 || transaction.age_ms > request.duration_filter)
             && ctx.client().is_allowed(Operation::Describe, Resource::TransactionalId(&transaction.transactional_id))

@@ -1,7 +1,7 @@
 //! Metadata: brokers, controller, cluster id, topics and their partitions.
 //!
 //! Brokers are all gateways that live on the database (storage.md D12). Each partition has one of them
-//! as its leader, and one in each other rack as a replica (rendezvous hash). That is for clients to gather at
+//! as its leader, and one in each other rack as a replica. That is for clients to gather at
 //! one place; any gateway may write and read (D2). Leaders and leader epoch are those of the last heartbeat, so an
 //! answer costs no statement and may be a heartbeat old. Another gateway may know newer ones then, but
 //! never others of the same epoch, so that clients tell which to keep. Until they are known, topics get
@@ -28,10 +28,10 @@ use kafka_protocol::{
     protocol::StrBytes,
 };
 use store::{Leadership, StoreError, Topic, TopicRef};
-use wire::ErrorCode;
+use wire::{ErrorCode, is_internal_topic};
 
 use crate::{
-    acl::{Operation, Resource},
+    acl::{Operation, Resolved, Resource},
     api::{RequestContext, broker},
     error::ApiError,
     membership::leader::replicas,
@@ -52,7 +52,7 @@ pub(super) async fn handle(
     let topics = match wanted(version, request) {
         None => {
             let leadership = leadership.as_deref().ok_or(ErrorCode::LeaderNotAvailable)?;
-            let all = ctx.shared.resolver.all(ctx.client(), Operation::Describe).await?;
+            let all = ctx.shared.resolver.all_described(ctx.client()).await?;
             all.iter().map(|topic| found(ctx, leadership, request, topic)).collect()
         }
         Some(wanted) if wanted.iter().any(|topic| is_malformed(version, topic)) => {
@@ -117,7 +117,7 @@ async fn describe(
 ) -> Vec<MetadataResponseTopic> {
     let wanted = once_each(wanted);
     let topics = match ctx.resolve(Operation::Describe, wanted.iter().map(|topic| asked(topic))).await {
-        Ok(topics) => topics,
+        Ok(topics) => Resolved::with_offsets_topic(topics),
         Err(error) => {
             let code = ctx.store_code(&error);
             return wanted.into_iter().map(|topic| not_found(version, topic, code)).collect();
@@ -201,6 +201,7 @@ fn found(
     MetadataResponseTopic::default()
         .with_name(Some(TopicName(StrBytes::from_string(topic.name.clone()))))
         .with_topic_id(topic.topic_id)
+        .with_is_internal(is_internal_topic(&topic.name))
         .with_partitions((0..topic.partition_count).map(partition).collect())
         .with_topic_authorized_operations(
             ctx.client()

@@ -160,7 +160,7 @@ async fn fetch_named(
     is_share_group: bool,
 ) -> Result<Answer, ApiError> {
     let names = topics.iter().map(|topic| topic_ref(version >= BY_ID, topic.name, topic.id));
-    let resolved = ctx.resolve(Operation::Describe, names).await?;
+    let resolved = Resolved::with_offsets_topic(ctx.resolve(Operation::Describe, names).await?);
     let mut keys = Vec::new();
     for (asked, topic) in topics.iter().zip(&resolved) {
         keys.extend(asked.partitions.iter().flat_map(|index| key(topic, *index)));

@@ -7,19 +7,17 @@
 //! `Partition.lastOffsetForLeaderEpoch`); clients take that for a truncation, so an epoch that only
 //! another gateway may know is looked up first.
 
-use std::collections::HashMap;
-
 use kafka_protocol::messages::{
     OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
     offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic},
     offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult},
 };
-use store::{Offset, TopicRef};
+use store::{Offset, OffsetsTopic, TopicRef};
 use wire::ErrorCode;
 
 use super::leader_epoch;
 use crate::{
-    acl::{Operation, Resource},
+    acl::{Operation, Resolved, Resource},
     api::RequestContext,
     error::ApiError,
 };
@@ -37,13 +35,15 @@ pub(super) async fn handle(
     // Kafka's followers ask too.
     let is_broker = ctx.client().is_allowed(Operation::ClusterAction, Resource::Cluster);
     let operation = if is_broker { Operation::ClusterAction } else { Operation::Describe };
-    let topics = ctx.resolve_partitions(operation, names).await?;
+    let topics = Resolved::with_offsets_topic(ctx.resolve_partitions(operation, names).await?);
     let keys = request.topics.iter().zip(&topics).flat_map(|(asked, topic)| {
         asked.partitions.iter().flat_map(|asked| topic.partition(asked.partition).map(|key| (key, asked.leader_epoch)))
     });
     let epochs: Vec<_> = keys.collect();
     let wanted: Vec<_> = epochs.iter().map(|(key, _)| *key).collect();
-    let ends = if wanted.is_empty() { HashMap::new() } else { ctx.shared.store.log.ends(&wanted).await? };
+    let ends = ctx.shared.store.log_ends(&wanted).await?;
+    // A recovery does not truncate __consumer_offsets.
+    let epochs = epochs.into_iter().filter(|(key, _)| *key != OffsetsTopic::PARTITION).collect::<Vec<_>>();
     let epoch_ends = ctx.shared.store.recovery.epoch_ends(epochs).await?;
     let results = request.topics.iter().zip(&topics).map(|(asked, topic)| {
         results(asked, |partition| match topic.partition(partition.partition) {

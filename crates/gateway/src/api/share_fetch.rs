@@ -24,7 +24,7 @@ use std::{
     time::Duration,
 };
 
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, sleep_until};
 use wire::{
     ErrorCode,
     messages::{
@@ -49,20 +49,27 @@ const RECORD_LIMIT: i8 = 1;
 
 type Requested<'r> = BTreeMap<SharePartition, Vec<Batch<'r>>>;
 
+/// How often a request that found the session cache full checks it again.
+const SESSION_LIMIT_INTERVAL: Duration = Duration::from_millis(50);
+
 pub(super) async fn handle(
     ctx: &RequestContext,
     _: i16,
     request: &ShareFetchRequest,
 ) -> Result<ShareFetchResponse, ApiError> {
     let mut requested = batches(request);
-    let session = match find_session(ctx, request, &requested) {
-        Ok(session) => session,
-        Err(failure) => {
-            if failure.code == ErrorCode::ShareSessionLimitReached {
-                // Clients retry immediately.
-                ctx.disconnected.run_until_cancelled(sleep(max_wait(request))).await;
+    let deadline = Instant::now() + max_wait(request);
+    let session = loop {
+        match find_session(ctx, request, &requested) {
+            Ok(session) => break session,
+            // Clients retry immediately. The end of the client's previous connection may also not have been noticed yet.
+            Err(failure) if failure.code == ErrorCode::ShareSessionLimitReached && Instant::now() < deadline => {
+                let pause = sleep_until(deadline.min(Instant::now() + SESSION_LIMIT_INTERVAL));
+                if ctx.disconnected.run_until_cancelled(pause).await.is_none() {
+                    return Ok(failed(failure));
+                }
             }
-            return Ok(failed(failure));
+            Err(failure) => return Ok(failed(failure)),
         }
     };
     if requested.values().all(Vec::is_empty) {
@@ -135,7 +142,7 @@ fn find_session(
         if requested.values().any(|batches| !batches.is_empty()) {
             return Err(Failure::invalid("A request that opens a share session cannot acknowledge records."));
         }
-        return Ok(sessions.open(group_id, member_id, &ctx.session, &added)?);
+        return Ok(sessions.open(group_id, member_id, (&ctx.session, &ctx.disconnected), &added)?);
     }
     let forgotten = request.forgotten_topics_data.iter().flat_map(|topic| {
         topic.partitions.iter().map(|index| SharePartition { topic_id: topic.topic_id, index: *index })

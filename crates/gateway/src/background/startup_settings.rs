@@ -11,7 +11,7 @@ use tracing::{info, warn};
 
 use crate::{
     authentication::{DEFAULT_ITERATIONS, ScramMechanism},
-    config::{Config, PriorityBands, ScramUser, ServerConfig, TopicsConfig},
+    config::{Config, PriorityBands, ScramUser, ServerConfig},
     config_resource::group,
 };
 
@@ -56,16 +56,17 @@ pub(super) async fn store(config: &ServerConfig, store: &Store) -> Result<(), St
 
 /// The options that differ from their defaults, which the SQL functions know.
 fn topic_options(config: &ServerConfig, store: &Store) -> BTreeMap<String, String> {
-    let entries = |topics: &TopicsConfig, format: StorageFormat| {
+    let entries = |ServerConfig { topics, transactions, .. }: &ServerConfig, format: StorageFormat| {
         [
+            ("producer.id.expiration.ms".to_owned(), transactions.producer_id_expiration_ms.to_string()),
             ("num.partitions".to_owned(), topics.num_partitions.to_string()),
             (PriorityBands::CONFIG.to_owned(), topics.priority_bands.to_string()),
             (STORAGE_FORMAT.to_owned(), format.name().to_owned()),
         ]
     };
     let defaults = Config::defaults();
-    let defaults = entries(&defaults.server.topics, defaults.store.append.default_storage_format);
-    let options = entries(&config.topics, store.config().append.default_storage_format);
+    let defaults = entries(&defaults.server, defaults.store.append.default_storage_format);
+    let options = entries(config, store.config().append.default_storage_format);
     options.into_iter().filter(|option| !defaults.contains(option)).chain(store.config().new_topics.configs()).collect()
 }
 

@@ -17,6 +17,12 @@ pub struct LimitsConfig {
     #[arg(long, default_value_t = 2_147_483_647, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub max_connections_per_ip: u32,
 
+    /// Maximum number of new Kafka connections per second, across all listeners (Kafka: `max.connection.creation.rate`)
+    ///
+    /// Further connections wait to be accepted. The rate is averaged over ten seconds.
+    #[arg(long, default_value_t = 2_147_483_647, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    pub max_connection_creation_rate: u32,
+
     /// Maximum number of connections from one IP address that are still authenticating
     ///
     /// Applies to listeners that require authentication. Further connections are closed, and clients reconnect.

@@ -12,6 +12,14 @@ pub struct TransactionsConfig {
     #[arg(long, default_value_t = 604_800_000, value_name = "MS", value_parser = clap::value_parser!(i32).range(1..))]
     pub transactional_id_expiration_ms: i32,
 
+    /// Time after its last write to a partition at which an idempotent producer's state expires, in milliseconds
+    /// (Kafka: `producer.id.expiration.ms`)
+    ///
+    /// A batch that is retried later can be written twice. The value is stored in the database, and applies to all
+    /// gateways.
+    #[arg(long, default_value_t = 86_400_000, value_name = "MS", value_parser = clap::value_parser!(i32).range(1..))]
+    pub producer_id_expiration_ms: i32,
+
     /// Interval between checks that abort timed-out transactions, in milliseconds
     /// (Kafka: `transaction.abort.timed.out.transaction.cleanup.interval.ms`)
     #[arg(long, default_value_t = 10_000, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..))]

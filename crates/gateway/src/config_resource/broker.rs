@@ -24,6 +24,8 @@ pub(super) const DYNAMIC: &[ConfigDef] = configs! {
     "num.network.threads", Int, "3", None, Integer(1, INT_MAX), ONE_POOL;
     "num.recovery.threads.per.data.dir", Int, "2", None, Integer(1, INT_MAX), ONE_POOL;
     "num.replica.fetchers", Int, "1", None, Integer(1, INT_MAX), NO_REPLICAS;
+    "producer.id.expiration.ms", Int, "86400000", None, Integer(1, INT_MAX),
+        Effect::Enforced("Time after its last write to a partition at which an idempotent producer's state expires.");
     "replica.alter.log.dirs.io.max.bytes.per.second", Long, "9223372036854775807", None, Integer(0, i64::MAX), NO_REPLICAS;
     "sasl.kerberos.min.time.before.relogin", Long, "60000", None, Integer(0, i64::MAX), NO_KERBEROS;
     "sasl.kerberos.ticket.renew.jitter", Double, "0.05", None, Fraction, NO_KERBEROS;

@@ -94,7 +94,11 @@ impl<'s> BrokerConfigs<'s> {
         ];
         let found = catalog.configs(&resources).await?;
         let [own, cluster, mut startup, mut options] = <[Configs; 4]>::try_from(found).unwrap_or_default();
-        startup.extend(options.remove_entry(PriorityBands::CONFIG));
+        startup.extend(
+            [PriorityBands::CONFIG, "producer.id.expiration.ms"]
+                .into_iter()
+                .filter_map(|name| options.remove_entry(name)),
+        );
         Ok(Self { own, cluster, startup, server, defaults: Config::defaults().server })
     }
 

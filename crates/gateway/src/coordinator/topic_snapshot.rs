@@ -6,7 +6,7 @@ use std::{
 };
 
 use groups::{TopicMetadata, TopicPattern, TopicSource};
-use store::TopicSummary;
+use store::{OffsetsTopic, TopicSummary};
 use uuid::Uuid;
 
 use crate::{acl::Authorizer, parsing::re2};
@@ -36,7 +36,9 @@ pub(super) struct AuthorizedTopics {
 impl TopicSnapshot {
     pub(super) fn next(&self, topics: Vec<TopicSummary>) -> TopicSnapshot {
         let mut next = TopicSnapshot { sequence: self.sequence + 1, ..TopicSnapshot::default() };
-        for TopicSummary { name, topic_id, partition_count } in topics {
+        let built_in = OffsetsTopic::topic();
+        let built_in = TopicSummary { name: built_in.name.clone(), topic_id: built_in.topic_id, partition_count: 1 };
+        for TopicSummary { name, topic_id, partition_count } in [built_in].into_iter().chain(topics) {
             next.names.insert(topic_id, name.clone());
             next.by_name.insert(name, TopicMetadata { id: topic_id, partition_count });
         }
@@ -83,7 +85,9 @@ impl TopicSource for AuthorizedTopics {
 
     fn matching(&self, pattern: &TopicPattern) -> Vec<String> {
         let matches = self.snapshot.matches(&pattern.regex);
-        let names = matches.iter().filter_map(|topic_id| self.name(*topic_id));
+        // Consumers with a pattern such as `.*` did not receive __consumer_offsets from earlier releases.
+        let names =
+            matches.iter().filter_map(|topic_id| self.name(*topic_id)).filter(|name| *name != OffsetsTopic::NAME);
         let allowed = names.filter(|name| self.authorizer.may_describe_topic(&pattern.principal, &pattern.host, name));
         allowed.map(str::to_owned).collect()
     }

@@ -7,7 +7,7 @@ use std::{
 
 use kafka_protocol::messages::{FetchRequest, fetch_request::FetchPartition, fetch_response::PartitionData};
 use slab::Slab;
-use store::{Offset, PartitionKey, StoreError, Subscription, Topic};
+use store::{Offset, OffsetsTopic, PartitionKey, StoreError, Subscription, Topic};
 use wire::ErrorCode;
 
 use super::topics::{self, SessionTopic, TopicKey};
@@ -112,7 +112,11 @@ impl FetchSession {
         partition.leader_epoch = asked.current_leader_epoch;
         partition.last_fetched_epoch = asked.last_fetched_epoch;
         self.due.insert((partition.turn, number));
-        self.subscription.watch(number, self.key(number).ok());
+        self.watch(number);
+    }
+
+    fn watch(&mut self, number: usize) {
+        self.subscription.watch(number, self.key(number).ok().filter(|key| *key != OffsetsTopic::PARTITION));
     }
 
     fn remove(&mut self, topic: usize, index: i32) {
@@ -152,7 +156,7 @@ impl FetchSession {
         if !changed.is_empty() {
             for number in self.numbers_of(|partition| changed.contains(&partition.topic)) {
                 self.due.insert((self.partitions[number].turn, number));
-                self.subscription.watch(number, self.key(number).ok());
+                self.watch(number);
             }
         }
         for number in self.subscription.take_changed() {
@@ -160,7 +164,11 @@ impl FetchSession {
                 self.due.insert((partition.turn, number));
             }
         }
-        Ok(!changed.is_empty())
+        // Nothing signals a change of __consumer_offsets, so it is polled.
+        let polled = self.topics.iter().find(|(_, topic)| topic.is_offsets_topic());
+        let polled = polled.and_then(|(topic, _)| self.numbers.get(&(topic, 0))).copied();
+        self.due.extend(polled.map(|number| (self.partitions[number].turn, number)));
+        Ok(!changed.is_empty() || polled.is_some())
     }
 
     fn numbers_of(&self, is_wanted: impl Fn(&SessionPartition) -> bool) -> Vec<usize> {

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use kafka_protocol::{messages::TopicName, protocol::StrBytes};
 use slab::Slab;
-use store::{StoreError, TopicRef};
+use store::{OffsetsTopic, StoreError, TopicRef};
 use uuid::Uuid;
 use wire::ErrorCode;
 
@@ -53,6 +53,10 @@ impl SessionTopic {
         Self { key, found: None, name: None, partitions: 0, highest: -1 }
     }
 
+    pub(super) fn is_offsets_topic(&self) -> bool {
+        self.found.as_ref().is_some_and(|found| found.partition(0) == Ok(OffsetsTopic::PARTITION))
+    }
+
     /// Takes what it stands for now. Whether that is another topic than before, or one of another size.
     fn take(&mut self, found: Resolved) -> bool {
         let facts = |found: &Resolved| found.topic().map(|topic| (topic.id, topic.partition_count));
@@ -87,7 +91,7 @@ pub(super) async fn look(
         Err(_) => return Ok(HashSet::new()),
     };
     let mut changed = HashSet::new();
-    for ((number, topic), mut found) in topics.iter_mut().zip(found) {
+    for ((number, topic), mut found) in topics.iter_mut().zip(Resolved::with_offsets_topic(found)) {
         let is_lost = found.topic().is_err_and(|code| code == ErrorCode::UnknownTopicId);
         if let Some(name) = topic.name.as_ref().filter(|_| is_lost) {
             found = match is_old {

@@ -21,11 +21,29 @@ pub(crate) struct Caller<'a> {
     pub(crate) api: &'static str,
     /// The retriable error code for this client while PostgreSQL is unavailable.
     pub(crate) unavailable: ErrorCode,
+    /// `None` if `controller_mutation_rate` does not apply.
+    pub(crate) mutation_quota: Option<MutationQuota<'a>>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct MutationQuota<'a> {
+    pub(crate) client_id: &'a str,
+    /// The client understands THROTTLING_QUOTA_EXCEEDED. Other clients are only throttled.
+    pub(crate) is_strict: bool,
 }
 
 impl<'a> Caller<'a> {
     pub(crate) fn client(self) -> Client<'a> {
         Client { authorizer: &self.shared.authorizer, session: self.session, api: self.api }
+    }
+
+    /// Call this before creating or deleting partitions.
+    pub(super) fn charge_mutations(self, partitions: i32) -> Result<(), ErrorCode> {
+        let (quotas, user) = (&self.shared.limits.quotas, self.session.principal());
+        let allows = |quota: MutationQuota<'_>| {
+            quotas.allows_mutations(user.name(), quota.client_id, partitions, quota.is_strict)
+        };
+        if self.mutation_quota.is_none_or(allows) { Ok(()) } else { Err(ErrorCode::ThrottlingQuotaExceeded) }
     }
 
     /// Looks up topics and authorizes `operation` on each. The result has the order of `topics`.

@@ -144,6 +144,7 @@ async fn create_one(
     if validate_only {
         return Ok(Created { topic_id: Uuid::nil(), partitions, configs });
     }
+    caller.charge_mutations(partitions)?;
     match create_authorized(caller, name, partitions, configs.clone()).await {
         Ok(topic) => Ok(Created { topic_id: topic.topic_id, partitions, configs }),
         Err(StoreError::AlreadyExists(_)) => Err(already_exists(name)),

@@ -51,6 +51,7 @@ pub(crate) async fn delete_topics(
 }
 
 async fn delete(caller: Caller<'_>, topic: Arc<Topic>) -> Result<Arc<Topic>, ErrorCode> {
+    caller.charge_mutations(topic.partition_count)?;
     if !caller.shared.store.delete_topic(&topic.name).await.map_err(|error| caller.store_code(&error))? {
         return Err(ErrorCode::UnknownTopicOrPartition);
     }
@@ -98,6 +99,7 @@ async fn add(
         return Ok(());
     }
     let partitions = increase.count;
+    caller.charge_mutations(partitions - topic.partition_count)?;
     let grown = caller.shared.store.catalog.grow_topic(&topic.name, partitions).await;
     caller.shared.coordinator.invalidate_environment();
     if grown.map_err(|error| caller.refusal(&error))?.is_none() {

@@ -1,6 +1,6 @@
 //! Whose quota counts for a client.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, net::IpAddr};
 
 use store::ClientQuota;
 
@@ -13,6 +13,10 @@ pub(crate) enum QuotaKind {
     Fetch,
     /// Seconds of a processor a second.
     Request,
+    /// Partitions created or deleted per second.
+    Mutation,
+    /// New connections per second, from one address or in total.
+    Connection,
 }
 
 /// One quota that is seen to.
@@ -28,11 +32,18 @@ pub(crate) struct Quota {
 }
 
 impl Quota {
-    pub(crate) const ALL: [Self; 3] = [
+    pub(crate) const ALL: [Self; 5] = [
         Self { kind: QuotaKind::Produce, name: "producer_byte_rate", is_integral: true, unit: 1.0 },
         Self { kind: QuotaKind::Fetch, name: "consumer_byte_rate", is_integral: true, unit: 1.0 },
         Self { kind: QuotaKind::Request, name: "request_percentage", is_integral: false, unit: 0.01 },
+        Self { kind: QuotaKind::Mutation, name: "controller_mutation_rate", is_integral: false, unit: 1.0 },
+        Self { kind: QuotaKind::Connection, name: "connection_creation_rate", is_integral: true, unit: 1.0 },
     ];
+
+    /// Whether its entity type is `ip`, rather than `user` and `client-id`.
+    pub(crate) fn is_for_addresses(&self) -> bool {
+        self.kind == QuotaKind::Connection
+    }
 }
 
 /// Who pays together: clients of a user, clients with an id, or clients of a user with an id.
@@ -41,6 +52,14 @@ pub(super) struct Payer {
     kind: QuotaKind,
     user: Option<String>,
     client_id: Option<String>,
+    address: Option<IpAddr>,
+}
+
+impl Payer {
+    /// The connections from one address, or all connections.
+    pub(super) fn of_connections(address: Option<IpAddr>) -> Self {
+        Self { kind: QuotaKind::Connection, user: None, client_id: None, address }
+    }
 }
 
 /// `None`: quotas are not for one; else its name, or `None` for all others.
@@ -48,26 +67,39 @@ type Named = Option<Option<String>>;
 
 /// All quotas, by kind, user and client id.
 #[derive(Debug, Default)]
-pub(super) struct Rates(HashMap<(QuotaKind, Named, Named), f64>);
+pub(super) struct Rates {
+    of_clients: HashMap<(QuotaKind, Named, Named), f64>,
+    /// `None` is the default for every address.
+    of_addresses: HashMap<Option<IpAddr>, f64>,
+}
 
 impl Rates {
-    /// What is not a quota of a user or client, and what is 0 or less, somebody has written by hand: it limits nobody.
+    /// What is not a quota of a user, client or address, and what is 0 or less, somebody has written by hand: it limits nobody.
     pub(super) fn new(quotas: &[ClientQuota]) -> Self {
-        let mut rates = HashMap::new();
+        let mut rates = Self::default();
         for ClientQuota { entity, quotas } in quotas {
             let (user, client_id) = (entity.get("user").cloned(), entity.get("client-id").cloned());
             let is_known = entity.len() == usize::from(user.is_some()) + usize::from(client_id.is_some());
             for quota in Quota::ALL {
-                if let Some(rate) = quotas.get(quota.name).filter(|rate| is_known && **rate > 0.0) {
-                    rates.insert((quota.kind, user.clone(), client_id.clone()), rate * quota.unit);
+                let Some(rate) = quotas.get(quota.name).filter(|rate| **rate > 0.0) else { continue };
+                if !quota.is_for_addresses() && is_known {
+                    rates.of_clients.insert((quota.kind, user.clone(), client_id.clone()), rate * quota.unit);
+                } else if let Some(name) = entity.get("ip").filter(|_| quota.is_for_addresses())
+                    && let Ok(address) = name.as_deref().map(str::parse::<IpAddr>).transpose()
+                {
+                    rates.of_addresses.insert(address.map(|address| address.to_canonical()), *rate);
                 }
             }
         }
-        Self(rates)
+        rates
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.of_clients.is_empty()
+    }
+
+    pub(super) fn of_address(&self, address: IpAddr) -> Option<f64> {
+        self.of_addresses.get(&Some(address)).or(self.of_addresses.get(&None)).copied()
     }
 
     /// The quota that fits best, a second's worth of it, and who shares it (Kafka: `ClientQuotaManager`).
@@ -88,11 +120,12 @@ impl Rates {
             (&None, &Some(None)),
         ];
         by_precedence.into_iter().find_map(|(of_user, of_client)| {
-            let rate = self.0.get(&(kind, of_user.clone(), of_client.clone()))?;
+            let rate = self.of_clients.get(&(kind, of_user.clone(), of_client.clone()))?;
             let payer = Payer {
                 kind,
                 user: of_user.is_some().then(|| user.clone()),
                 client_id: of_client.is_some().then(|| client_id.clone()),
+                address: None,
             };
             Some((payer, *rate))
         })

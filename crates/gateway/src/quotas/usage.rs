@@ -39,9 +39,12 @@ impl Usage {
     }
 
     /// With what came of the request.
-    pub(crate) fn amounts(&self, api: &Api, reply: &Reply) -> [(QuotaKind, f64); 3] {
+    pub(crate) fn amounts(&self, api: &Api, reply: &Reply) -> [(QuotaKind, f64); 4] {
         let produced = if api.key == ApiKey::Produce as i16 { self.bytes } else { 0 };
+        // The operation has counted the partitions. Any positive amount yields the throttle time.
+        let mutates = [ApiKey::CreateTopics, ApiKey::CreatePartitions, ApiKey::DeleteTopics].map(|key| key as i16);
         [
+            (QuotaKind::Mutation, if mutates.contains(&api.key) { f64::MIN_POSITIVE } else { 0.0 }),
             (QuotaKind::Produce, produced as f64),
             (QuotaKind::Fetch, fetched(reply) as f64),
             (QuotaKind::Request, self.busy.as_secs_f64()),

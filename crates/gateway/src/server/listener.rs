@@ -52,7 +52,14 @@ pub(crate) async fn run(socket: TcpListener, listener: Arc<Listener>, shared: Ar
             () = shutdown.draining() => return,
         };
         match accepted {
-            Ok((stream, _)) => accepting.take(stream),
+            Ok((stream, _)) => {
+                accepting.take(stream);
+                let Shared { limits, config, .. } = &*accepting.shared;
+                let pause = limits.quotas.pace_connections(config.limits.max_connection_creation_rate);
+                if !pause.is_zero() {
+                    sleep(pause).await;
+                }
+            }
             Err(error) => {
                 if accepting.may_report() {
                     warn!(%error, "cannot accept connections; retrying");
@@ -87,6 +94,14 @@ impl Accepting {
             Ok(admitted) => admitted,
             Err(limit) => return self.refuse(peer, limit),
         };
+        if let Err(delay) = self.shared.limits.quotas.charge_connection(peer.ip()) {
+            // As in Kafka, the delay slows down a client that reconnects immediately.
+            tokio::spawn(async move {
+                sleep(delay).await;
+                drop((stream, admitted));
+            });
+            return self.refuse(peer, "the connection_creation_rate quota");
+        }
         // Answers are small and awaited: they must not wait for the next one to fill a segment.
         if stream.set_nodelay(true).and_then(|()| keep_alive::set(&stream)).is_err() {
             return; // gone by now

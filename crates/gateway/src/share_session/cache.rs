@@ -53,6 +53,8 @@ struct Entry {
     partitions: usize,
     /// The connection that opened the session.
     connection: Weak<Session>,
+    /// Cancelled when that connection has ended.
+    disconnected: CancellationToken,
 }
 
 impl ShareSessions {
@@ -68,14 +70,17 @@ impl ShareSessions {
         &self,
         group_id: &str,
         member_id: &str,
-        connection: &Arc<Session>,
+        (connection, disconnected): (&Arc<Session>, &CancellationToken),
         partitions: &BTreeSet<SharePartition>,
     ) -> Result<Arc<ShareSession>, ErrorCode> {
         let mut state = self.lock();
         let replaced = state.entry(group_id, member_id).map(|old| (old.partitions, Arc::clone(&old.session)));
         let other_sessions = state.sessions - usize::from(replaced.is_some());
         let other_partitions = state.partitions - replaced.as_ref().map_or(0, |(partitions, _)| *partitions);
-        if other_sessions >= self.max_sessions || other_partitions + partitions.len() > MAX_PARTITIONS {
+        // A session that is only releasing its records does not count, or a consumer could not reconnect at the limit.
+        let is_full = other_sessions >= self.max_sessions
+            && state.open_sessions_except(replaced.as_ref().map(|(_, session)| session)) >= self.max_sessions;
+        if is_full || other_partitions + partitions.len() > MAX_PARTITIONS {
             return Err(ErrorCode::ShareSessionLimitReached);
         }
         (state.sessions, state.partitions) = (other_sessions + 1, other_partitions + partitions.len());
@@ -92,7 +97,13 @@ impl ShareSessions {
         });
         session.update(partitions, &BTreeSet::new(), MAX_PARTITIONS);
         let (connection, partitions) = (Arc::downgrade(connection), partitions.len());
-        let entry = Entry { session: Arc::clone(&session), next_epoch: 1, partitions, connection };
+        let entry = Entry {
+            session: Arc::clone(&session),
+            next_epoch: 1,
+            partitions,
+            connection,
+            disconnected: disconnected.clone(),
+        };
         group.sessions.insert(member_id.to_owned(), entry);
         Ok(session)
     }
@@ -160,6 +171,12 @@ impl ShareSessions {
 }
 
 impl State {
+    fn open_sessions_except(&self, except: Option<&Arc<ShareSession>>) -> usize {
+        let entries = self.groups.values().flat_map(|group| group.sessions.values());
+        let others = entries.filter(|entry| except.is_none_or(|session| !Arc::ptr_eq(session, &entry.session)));
+        others.filter(|entry| !entry.disconnected.is_cancelled() && !entry.session.closed.is_cancelled()).count()
+    }
+
     fn entry(&mut self, group_id: &str, member_id: &str) -> Option<&mut Entry> {
         self.groups.get_mut(group_id)?.sessions.get_mut(member_id)
     }

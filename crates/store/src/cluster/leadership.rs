@@ -47,6 +47,8 @@ pub struct Leadership {
     pub epoch: i32,
     /// By node id; at least one.
     pub leaders: Vec<Node>,
+    /// The IDs of the leaders, and of former leaders whose slots are vacant (storage.md D12).
+    pub slots: Vec<i32>,
 }
 
 /// What this gateway knows of it.
@@ -89,7 +91,9 @@ impl LastSeen {
         if seen.leaders.is_empty() || node_ids(&seen.leaders) != seen.leader_ids {
             return;
         }
-        let new = Leadership { epoch: seen.epoch, leaders: seen.leaders.clone() };
+        // An older gateway changes the leaders without the slots.
+        let slots = fill_slots(&seen.slots, &seen.leader_ids);
+        let new = Leadership { epoch: seen.epoch, leaders: seen.leaders.clone(), slots };
         self.leadership.send_if_modified(|known| {
             let is_news = known.as_ref().is_none_or(|known| **known != new && known.epoch <= new.epoch);
             if is_news {
@@ -106,6 +110,7 @@ pub(super) struct ClusterSnapshot {
     pub(super) live: Vec<Node>,
     pub(super) epoch: i32,
     pub(super) leader_ids: Vec<i32>,
+    pub(super) slots: Vec<i32>,
     /// Those leaders whose address is known.
     pub(super) leaders: Vec<Node>,
 }
@@ -120,6 +125,7 @@ impl ClusterSnapshot {
             recovery_epoch: first.try_get("recovery_epoch")?,
             epoch: first.try_get("leader_epoch")?,
             leader_ids,
+            slots: first.try_get("leader_slots")?,
             live: Vec::new(),
             leaders: Vec::new(),
         };
@@ -151,4 +157,13 @@ impl ClusterSnapshot {
 
 pub(super) fn node_ids(nodes: &[Node]) -> Vec<i32> {
     nodes.iter().map(|node| node.node_id).collect()
+}
+
+/// Gives each leader without a slot the first vacant slot, or else a new one.
+pub(super) fn fill_slots(stored: &[i32], leaders: &[i32]) -> Vec<i32> {
+    let mut joining = leaders.iter().copied().filter(|id| !stored.contains(id));
+    let mut slots: Vec<i32> =
+        stored.iter().map(|id| if leaders.contains(id) { *id } else { joining.next().unwrap_or(*id) }).collect();
+    slots.extend(joining);
+    slots
 }

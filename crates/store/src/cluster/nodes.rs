@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use super::{
     handle::Cluster,
-    leadership::{ClusterSnapshot, Leadership, Node, node_ids},
+    leadership::{ClusterSnapshot, Leadership, Node, fill_slots, node_ids},
 };
 use crate::error::StoreError;
 
@@ -256,6 +256,7 @@ impl Cluster {
             .bind(seen.epoch)
             .bind(&seen.leader_ids)
             .bind(seen.recovery_epoch)
+            .bind(fill_slots(&seen.slots, &node_ids(&seen.live)))
             .execute(&mut *connection)
             .await?
             .rows_affected();

@@ -19,7 +19,8 @@ const LIVE_OR_LEADING: &str = "SELECT {node_columns}, {is_live} AS is_live \
      FROM {kafka_node}, {kafka_cluster} c WHERE ({is_live} OR node_id = ANY (c.leaders))";
 
 /// Fragment: epoch and leaders, with each of `nodes` beside them, or alone.
-const CLUSTER_AND_NODES: &str = "SELECT c.leader_epoch, c.leaders, (SELECT {kafka_recovery_epoch}()) AS recovery_epoch, nodes.* \
+const CLUSTER_AND_NODES: &str = "SELECT c.leader_epoch, c.leaders, c.leader_slots, \
+       (SELECT {kafka_recovery_epoch}()) AS recovery_epoch, nodes.* \
      FROM {kafka_cluster} c LEFT JOIN nodes ON true ORDER BY nodes.node_id";
 
 /// For statements with a slot as $1 and its fencing as $2: no row if the slot has changed hands; else
@@ -77,8 +78,9 @@ statements! {
               FROM (SELECT gone.node_id = ANY (c.leaders) AND cardinality(c.leaders) > 1) l(leaves)) FROM gone) \
         SELECT gone.node_id FROM gone";
 
-    /// ($1 new epoch, $2 new leaders, $3 epoch and $4 leaders as seen, $5 recovery epoch): no row if somebody wrote in between.
-    write_leaders: "UPDATE {kafka_cluster} SET leader_epoch = $1, leaders = $2 \
+    /// ($1 new epoch, $2 new leaders, $3 epoch and $4 leaders as seen, $5 recovery epoch, $6 new slots): no row if somebody
+    /// wrote in between.
+    write_leaders: "UPDATE {kafka_cluster} SET leader_epoch = $1, leaders = $2, leader_slots = $6 \
         WHERE leader_epoch = $3 AND leaders = $4 AND {kafka_recovery_epoch}() = $5";
 
     /// ($1 channel, $2 payload).

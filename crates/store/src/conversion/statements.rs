@@ -35,11 +35,11 @@ statements! {
     end: "SELECT next_seq FROM {kafka_log_end}($1, $2)";
 
     /// ($1 topic, $2 partition, $3 first seq, $4 whether to look for segments) → the next ones or the next records, of about
-    /// 4 MiB. The last batches of producers are known by their last rows for a day (storage.md D6); after that the
+    /// 4 MiB. The last batches of producers are known by their last rows until they expire (storage.md D6); after that the
     /// batch_records are NULL.
     old_rows: "SELECT * FROM (\
           SELECT {record_columns}, m.enqueued_at::text AS enqueued_at, {enqueued_ms} AS enqueued_ms, \
-            CASE WHEN m.enqueued_at > now() - interval '1 day' AND m.kafka_producer_id IS NOT NULL \
+            CASE WHEN m.enqueued_at > (SELECT {kafka_producers_since}()) AND m.kafka_producer_id IS NOT NULL \
               THEN m.kafka_batch_records END AS batch_records, \
             m.kafka_producer_id AS producer_id, m.kafka_producer_epoch AS producer_epoch, \
             m.kafka_base_sequence AS base_sequence, \

@@ -1,5 +1,6 @@
 //! What all rooms share: connections, table names, settings.
 
+mod advisory;
 mod encoding;
 mod handle;
 mod password;
@@ -9,6 +10,7 @@ mod pools;
 mod primary;
 mod replay;
 mod replica_pool;
+pub(crate) use advisory::advisory_key;
 pub(crate) mod retry;
 mod role;
 mod servers;

@@ -85,6 +85,7 @@ tables! {
     kafka_queue_retained,
     kafka_unique_key,
     kafka_schedule,
+    kafka_offsets_topic,
     kafka_schema_context,
     kafka_schema,
     kafka_schema_version,
@@ -130,6 +131,10 @@ tables! {
     kafka_identify_rows,
     /// Function: () → the dynamic defaults of topic configurations.
     kafka_topic_defaults,
+    /// Function: () → the time before which the batches of idempotent producers do not count.
+    kafka_producers_since,
+    /// Function: (lock key) → the bounds of `__consumer_offsets`, after appending what has changed.
+    kafka_refresh_offsets_topic,
     /// Function: () → the time partitions of message and their bounds.
     kafka_time_partitions,
     /// Function: () → the same bounds, and those of the gaps that a default partition fills.

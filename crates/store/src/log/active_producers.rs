@@ -23,7 +23,7 @@ pub struct ActiveProducer {
 }
 
 impl Log {
-    /// Those that have written to each partition within a day, by id; a partition that has none is missing.
+    /// Those that have written to each partition within `producer.id.expiration.ms`, by id; a partition that has none is missing.
     ///
     /// # Errors
     /// [`StoreError`] as Postgres answers.

@@ -55,14 +55,14 @@ statements! {
     /// null.
     note_ends: "SELECT noted, position::text FROM {kafka_note_ends}(now(), $1::timestamptz)";
 
-    /// ($1 topic, $2 partition, $3 producer, $4 limit) → the last batches of a producer within a day, newest first: after that it may begin
-    /// anywhere (Kafka: `producer.id.expiration.ms`), and of its last ones compaction may have left older ones.
+    /// ($1 topic, $2 partition, $3 producer, $4 limit) → the last batches of a producer, newest first. After `producer.id.expiration.ms`
+    /// it may begin anywhere, and of its last ones compaction may have left older ones.
     /// Unlike an equality, a range with an order can use only the producer index, whatever the statistics.
     producer_batches: "SELECT m.enqueue_seq AS last_seq, m.kafka_producer_epoch AS epoch, \
           m.kafka_base_sequence AS base_sequence, m.kafka_batch_records AS records, {enqueued_ms} AS append_time \
         FROM {message} m \
         WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.kafka_producer_id BETWEEN $3 AND $3 \
-          AND m.enqueued_at > now() - interval '1 day' \
+          AND m.enqueued_at > (SELECT {kafka_producers_since}()) \
         ORDER BY m.kafka_producer_id DESC, m.enqueue_seq DESC LIMIT $4";
 
     /// ($1 topic, $2 partition, $3 offset) → later_offsets: from there to the log end; has_deleted: one of them has no record,
@@ -70,7 +70,7 @@ statements! {
     missing_records: include_str!("append/missing_records.sql");
 
     /// ($1 topic ids, $2 partition ids) → topic_id, partition_id, producer_id, epoch, last_sequence, last_timestamp, first_open_seq
-    /// of producers that have written within a day.
+    /// of producers that have not expired.
     active_producers: include_str!("active_producers.sql");
 
     /// (the logs) → topic_id, partition_id, bytes.

@@ -64,6 +64,23 @@ impl Schema {
         result
     }
 
+    /// Applies the scripts to a new database, but creates no time partitions, which would be outdated in its copies. See
+    /// [`Schema::adopt_template`].
+    ///
+    /// # Errors
+    /// As [`Schema::migrate`].
+    pub async fn migrate_template(&self) -> Result<(), StoreError> {
+        let (mut connection, lock) = (self.db.connect_alone().await?, MigrationLock::acquire(&self.db).await?);
+        let applied = lock
+            .hold(apply(&mut connection, self.db.tables(), &lock, &self.db.config().postgres, &mut Vec::new()))
+            .await;
+        lock.release().await;
+        applied?;
+        // Otherwise every copy would set the hint bits of the catalogs, and write those pages again.
+        sqlx::raw_sql("VACUUM (FREEZE)").execute(&mut connection).await?;
+        Ok(connection.close().await?)
+    }
+
     /// What a gateway that must not migrate needs to know, in words.
     ///
     /// # Errors

@@ -1,6 +1,5 @@
 //! The tables themselves: migrations, and the time partitions of message.
 
-mod advisory;
 mod connection_limit;
 mod credential_access;
 mod ddl;
@@ -11,6 +10,7 @@ mod pgpool;
 mod replica_identity;
 mod server_load;
 mod server_warnings;
+mod template;
 mod time_partitions;
 mod tuning_advice;
 mod usage;

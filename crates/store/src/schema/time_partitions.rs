@@ -10,13 +10,15 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use sqlx::{AssertSqlSafe, PgConnection, Row};
 
 use super::{
-    advisory::advisory_key,
     ddl::{self, DdlLimits},
     handle::Schema,
     interval::{self, Micros, PartitionInterval},
     replica_identity,
 };
-use crate::{database::Tables, error::StoreError};
+use crate::{
+    database::{Tables, advisory_key},
+    error::StoreError,
+};
 
 /// For one partition that another gateway may be making at the same time.
 const ATTEMPTS: u32 = 5;

@@ -99,6 +99,7 @@ impl User {
             session: &self.session,
             api: "Console",
             unavailable: Refusal::UNAVAILABLE,
+            mutation_quota: None,
         }
     }
 

@@ -110,6 +110,7 @@ fn reject_records(
     if records.is_empty() {
         return Ok(());
     }
-    let message = Some("One or more records have been rejected".to_owned());
+    let cause = if code == ErrorCode::InvalidTimestamp { " due to invalid timestamp" } else { "" };
+    let message = Some(format!("One or more records have been rejected{cause}"));
     Err(Failure { code, message, records })
 }

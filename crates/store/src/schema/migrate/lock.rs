@@ -19,9 +19,8 @@ use tokio::{
 };
 
 use crate::{
-    database::{Database, Tables},
+    database::{Database, Tables, advisory_key},
     error::{Backoff, StoreError},
-    schema::advisory::advisory_key,
 };
 
 const FIRST_PAUSE: Duration = Duration::from_millis(50);

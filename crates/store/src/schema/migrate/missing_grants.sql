@@ -9,6 +9,7 @@ WITH relations(privileges, names) AS (VALUES
         kafka_queue_retained, kafka_job, kafka_unique_key, kafka_schema_context, kafka_schema, kafka_schema_version,
         kafka_schema_reference, kafka_schema_setting}'::text[]),
     ('{SELECT,UPDATE,DELETE}', '{message_group_lease}'),
+    ('{SELECT,INSERT,DELETE}', '{kafka_offsets_topic}'),
     ('{SELECT,UPDATE}', '{kafka_cluster, kafka_coordinator_slot, kafka_origin, kafka_schedule}'),
     ('{SELECT}', '{kafka_epoch, kafka_epoch_start, kafka_queue_lag, kafka_queue_position, kafka_queue_range, kafka_queue_depth,
         kafka_role_restriction}'),

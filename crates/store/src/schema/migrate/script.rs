@@ -59,7 +59,7 @@ static PGQUEUE_DATAHUB: Script = script!("V001__pgqueue.datahub.sql");
 pub(super) static FIRST: [&Script; 2] = [&PGQUEUE_LEAN, &PGQUEUE_DATAHUB];
 
 /// Applied once each, in this order, after the pgQueue tables are there.
-pub(super) static VERSIONED: [Script; 34] = [
+pub(super) static VERSIONED: [Script; 35] = [
     script!("V002__gateway.sql"),
     script!("V003__groups.sql"),
     script!("V004__kafka_partition_lease.sql"),
@@ -94,10 +94,11 @@ pub(super) static VERSIONED: [Script; 34] = [
     script!("V033__jobs.sql"),
     script!("V034__schedules.sql"),
     script!("V035__blocked_jobs.sql"),
+    script!("V036__cluster_view.sql"),
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 63] = [
+pub(super) static REPEATABLE: [Script; 64] = [
     script!("log", "R__functions.sql"),
     script!("log", "R__kafka_segments.sql"),
     script!("log", "R__kafka_transactions.sql"),
@@ -113,6 +114,7 @@ pub(super) static REPEATABLE: [Script; 63] = [
     script!("log", "R__kafka_partman.sql"),
     script!("recovery", "R__kafka_sequences.sql"),
     script!("recovery", "R__kafka_recovery.sql"),
+    script!("log", "R__offsets_topic.sql"),
     script!("api", "R__designate_primary.sql"),
     script!("log", "R__decoding.sql"),
     script!("api", "R__records.sql"),
@@ -164,7 +166,7 @@ pub(super) static REPEATABLE: [Script; 63] = [
 ];
 
 /// Of the texts of [`REPEATABLE`], raised with each change, by which gateways of two versions at one database know whose are newer.
-const REVISION: u32 = 13;
+const REVISION: u32 = 14;
 
 /// What the ledger calls a revision. Like that of a numbered script, a name that a gateway does not know is of a newer one.
 const REVISION_NAME: &str = "V_functions_";
