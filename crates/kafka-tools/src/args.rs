@@ -54,7 +54,10 @@ impl Args {
             } else if is_option(word) {
                 let option = word.strip_prefix("--").unwrap_or(&word[1..]);
                 let (spelling, inline) = option.split_once('=').map_or((option, None), |(l, r)| (l, Some(r)));
-                let flag = find(flags, spelling)?;
+                let (flag, inline) = match find(flags, spelling) {
+                    Ok(flag) => (flag, inline),
+                    Err(error) => attached(flags, word).map(|(flag, value)| (flag, Some(value))).ok_or(error)?,
+                };
                 let value = match flag.1 {
                     Kind::Switch => None,
                     Kind::OptionalValue => inline.or_else(|| words.next_if(|w| !is_option(w)).map(String::as_str)),
@@ -147,6 +150,13 @@ fn find<'a>(flags: &'a [Flag], spelling: &str) -> Result<&'a Flag> {
             Err(Error::Usage(format!("--{spelling} is ambiguous: it matches {}", dashed(&names, ", "))))
         }
     }
+}
+
+/// A one-letter option with its value in the same word, such as `-n1`.
+fn attached<'f, 'w>(flags: &'f [Flag], word: &'w str) -> Option<(&'f Flag, &'w str)> {
+    let (letter, value) = word[1..].split_at_checked(1)?;
+    let takes_value = |flag: &&Flag| matches!(flag.1, Kind::Value | Kind::List);
+    Some((flags.iter().filter(takes_value).find(|flag| flag.spellings().any(|name| name == letter))?, value))
 }
 
 pub(crate) fn help(flags: &[Flag]) -> String {

@@ -127,7 +127,7 @@ impl Client {
                 Err(error) if error.is_retriable() => error,
                 outcome => break outcome,
             };
-            self.coordinators.clear();
+            self.forget_coordinators();
             if let Err(interrupted) = interrupt::sleep(backoff.min(deadline.saturating_duration_since(Instant::now())))
             {
                 break Err(interrupted);
@@ -140,6 +140,10 @@ impl Client {
         };
         self.deadline = outer;
         outcome
+    }
+
+    pub(crate) fn forget_coordinators(&mut self) {
+        self.coordinators.clear();
     }
 
     /// Prints each distinct warning once.

@@ -84,6 +84,6 @@ fn print_version() {
 }
 
 fn usage() -> String {
-    let tools: String = TOOLS.iter().map(|tool| format!("\n  {:<27}{}", tool.name, tool.summary)).collect();
+    let tools: String = TOOLS.iter().map(|tool| format!("\n  {:<30}{}", tool.name, tool.summary)).collect();
     format!("Usage: {BINARY} TOOL [OPTIONS]\n       {BINARY} --list\n\nTools:{tools}")
 }

@@ -4,11 +4,12 @@ use std::{collections::BTreeMap, fmt, time::Duration};
 
 use base64::{Engine, prelude::BASE64_URL_SAFE_NO_PAD};
 use kafka_protocol::messages::{
-    MetadataRequest, metadata_request::MetadataRequestTopic, metadata_response::MetadataResponsePartition,
+    DescribeClusterRequest, MetadataRequest, metadata_request::MetadataRequestTopic,
+    metadata_response::MetadataResponsePartition,
 };
 
 use super::{Address, Client, text};
-use crate::error::{Error, Result, check};
+use crate::error::{Error, Result, check, check_message};
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct TopicPartition {
@@ -53,6 +54,7 @@ pub(crate) struct Topic {
 #[derive(Default)]
 pub(crate) struct Metadata {
     pub(crate) cluster_id: Option<String>,
+    pub(crate) controller_id: i32,
     pub(crate) brokers: BTreeMap<i32, Broker>,
     pub(crate) topics: BTreeMap<String, Topic>,
     /// The requested topics that are missing from `topics`.
@@ -90,6 +92,15 @@ pub(crate) enum Topics<'a> {
 }
 
 impl Client {
+    /// Works on a broker and on a controller.
+    pub(crate) fn cluster_id(&mut self, is_controller: bool) -> Result<String> {
+        let request = DescribeClusterRequest::default().with_endpoint_type(if is_controller { 2 } else { 1 });
+        self.retry(|client| {
+            let response = client.call_any(&request)?;
+            check_message(response.error_code, &response.error_message).map(|()| response.cluster_id.to_string())
+        })
+    }
+
     /// Retries until the broker responds.
     pub(crate) fn metadata(&mut self, topics: Topics<'_>) -> Result<Metadata> {
         self.retry(|client| client.try_metadata(topics))
@@ -121,7 +132,11 @@ impl Client {
         if response.brokers.is_empty() {
             return Err(Error::Unavailable("the cluster has no available broker".to_owned()));
         }
-        let mut metadata = Metadata { cluster_id: response.cluster_id.map(|id| id.to_string()), ..Metadata::default() };
+        let mut metadata = Metadata {
+            cluster_id: response.cluster_id.map(|id| id.to_string()),
+            controller_id: response.controller_id.0,
+            ..Metadata::default()
+        };
         for broker in response.brokers {
             let address = Address::advertised(&broker.host, broker.port);
             metadata.brokers.insert(broker.node_id.0, Broker { address, rack: broker.rack.map(|r| r.to_string()) });

@@ -2,10 +2,9 @@
 
 use std::process::ExitCode;
 
-use super::shared::{BOOTSTRAP_CONTROLLER, CONFIG_HELP, SERVER_HELP, Tool, admin_client};
+use super::shared::{CONFIG_HELP, CONTROLLER, SERVER_HELP, Tool, controller_client};
 use crate::{
     args::{Args, Flag, Kind},
-    client::metadata::Topics,
     error::{Error, Result},
 };
 
@@ -17,7 +16,7 @@ const FLAGS: &[Flag] = &[
     Flag("bootstrap-server|b", Kind::Value, SERVER_HELP),
     Flag("command-config|config|c", Kind::Value, CONFIG_HELP),
     Flag("id|i", Kind::Unsupported, "the only command is cluster-id"),
-    BOOTSTRAP_CONTROLLER,
+    CONTROLLER,
 ];
 
 fn run(args: &Args) -> Result<ExitCode> {
@@ -26,10 +25,7 @@ fn run(args: &Args) -> Result<ExitCode> {
         "" => return Err(Error::Usage("the command cluster-id is required".to_owned())),
         other => return Err(Error::Usage(format!("{other} is not supported: the only command is cluster-id"))),
     }
-    let id = admin_client(args)?.retry(|client| {
-        let id = client.try_metadata(Topics::None)?.cluster_id;
-        id.ok_or_else(|| Error::Unavailable("the broker reports no cluster ID yet".to_owned()))
-    })?;
+    let id = controller_client(args)?.cluster_id(args.has("bootstrap-controller"))?;
     outln!("Cluster ID: {id}");
     Ok(ExitCode::SUCCESS)
 }

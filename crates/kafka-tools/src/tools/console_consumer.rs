@@ -15,7 +15,7 @@ use std::{
 
 use rdkafka::{Offset, message::BorrowedMessage};
 
-use self::{
+pub(super) use self::{
     consumer::{Consumer, Subscription},
     formatter::Formatter,
 };
@@ -30,6 +30,20 @@ use crate::{
 
 pub(super) const TOOL: Tool = Tool::new("kafka-console-consumer", "Print the records of topics", FLAGS, run);
 
+pub(super) const FORMATTER_FLAGS: [Flag; 5] = [
+    Flag(
+        "formatter-property|property",
+        Kind::List,
+        "An output property as key=value: print.timestamp, print.partition, print.offset, print.headers,\n      \
+         print.key, print.value, key.separator, line.separator, headers.separator,\n      \
+         null.literal, key.deserializer, value.deserializer or headers.deserializer.",
+    ),
+    Flag("formatter-config", Kind::Value, "File with output properties."),
+    Flag("formatter", Kind::Value, "Kafka's DefaultMessageFormatter or NoOpMessageFormatter class."),
+    Flag("key-deserializer", Kind::Value, "Kafka's deserializer class for strings, UUIDs or a numeric type."),
+    Flag("value-deserializer", Kind::Value, "Like --key-deserializer, for values."),
+];
+
 const FLAGS: &[Flag] = &[
     BOOTSTRAP_SERVER,
     Flag("topic", Kind::Value, "The topic to read."),
@@ -43,17 +57,11 @@ const FLAGS: &[Flag] = &[
     Flag("isolation-level", Kind::Value, "read_uncommitted (default) or read_committed."),
     Flag("command-config|consumer.config", Kind::Value, CONFIG_HELP),
     Flag("command-property|consumer-property", Kind::List, "A client property as key=value."),
-    Flag(
-        "formatter-property|property",
-        Kind::List,
-        "An output property as key=value: print.timestamp, print.partition, print.offset, print.headers,\n      \
-         print.key, print.value, key.separator, line.separator, headers.separator,\n      \
-         null.literal, key.deserializer, value.deserializer or headers.deserializer.",
-    ),
-    Flag("formatter-config", Kind::Value, "File with output properties."),
-    Flag("formatter", Kind::Value, "Kafka's DefaultMessageFormatter or NoOpMessageFormatter class."),
-    Flag("key-deserializer", Kind::Value, "Kafka's deserializer class for strings, UUIDs or a numeric type."),
-    Flag("value-deserializer", Kind::Value, "Like --key-deserializer, for values."),
+    FORMATTER_FLAGS[0],
+    FORMATTER_FLAGS[1],
+    FORMATTER_FLAGS[2],
+    FORMATTER_FLAGS[3],
+    FORMATTER_FLAGS[4],
     Flag("skip-message-on-error", Kind::Switch, "Continue after a record that cannot be deserialized."),
     Flag("enable-systest-events", Kind::Unsupported, "it serves only Kafka's system tests"),
     ZOOKEEPER,
@@ -94,7 +102,7 @@ fn subscription(args: &Args) -> Result<Subscription> {
             Error::Usage(format!("invalid --offset '{number}': expected earliest, latest or a non-negative number"))
         })?,
     };
-    Ok(Subscription::Partition(TopicPartition::new(name, partition), offset))
+    Ok(Subscription::Partitions(vec![(TopicPartition::new(name, partition), offset)]))
 }
 
 fn consumer_properties(args: &Args) -> Result<Properties> {
@@ -161,7 +169,7 @@ impl Printer {
 
     fn print(&mut self, record: &BorrowedMessage<'_>) -> std::result::Result<(), PrintError> {
         self.count += 1;
-        match self.formatter.format(record) {
+        match self.formatter.format(record, None) {
             Ok(line) => {
                 let mut output = io::stdout().lock();
                 output.write_all(&line).and_then(|()| output.flush()).map_err(|_| PrintError::OutputClosed)

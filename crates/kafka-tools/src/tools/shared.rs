@@ -2,7 +2,7 @@
 
 use std::{
     process::ExitCode,
-    time::{SystemTime, UNIX_EPOCH},
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
 use regex::Regex;
@@ -42,6 +42,8 @@ pub(super) const USE_BOOTSTRAP_SERVER: &str = "use --bootstrap-server with the a
 pub(super) const BOOTSTRAP_SERVER: Flag = Flag("bootstrap-server", Kind::Value, SERVER_HELP);
 pub(super) const COMMAND_CONFIG: Flag = Flag("command-config", Kind::Value, CONFIG_HELP);
 pub(super) const BOOTSTRAP_CONTROLLER: Flag = Flag("bootstrap-controller|C", Kind::Unsupported, USE_BOOTSTRAP_SERVER);
+pub(super) const CONTROLLER: Flag =
+    Flag("bootstrap-controller|C", Kind::Value, "The address of a controller, in place of --bootstrap-server.");
 pub(super) const ZOOKEEPER: Flag = Flag("zookeeper", Kind::Unsupported, USE_BOOTSTRAP_SERVER);
 
 /// The properties from `--command-config`, `--command-property` and `--bootstrap-server`, in rising precedence.
@@ -54,6 +56,23 @@ pub(super) fn client_properties(args: &Args) -> Result<Properties> {
 
 pub(super) fn admin_client(args: &Args) -> Result<Client> {
     Client::new(&client_properties(args)?)
+}
+
+/// Accepts `--bootstrap-controller` in place of `--bootstrap-server`.
+pub(super) fn controller_client(args: &Args) -> Result<Client> {
+    let servers = args.required(args.exactly_one(&["bootstrap-server", "bootstrap-controller"])?)?;
+    let mut properties = Properties::load(args.value("command-config"), &[])?;
+    properties.set("bootstrap.servers", servers);
+    Client::new(&properties)
+}
+
+/// The body of a successful response. Every failure is retriable.
+pub(super) fn http_get(url: &str, authorization: Option<&str>, timeout: Duration) -> Result<String> {
+    let agent = ureq::Agent::config_builder().timeout_global(Some(timeout)).proxy(None).build().new_agent();
+    let request =
+        authorization.into_iter().fold(agent.get(url), |request, value| request.header("Authorization", value));
+    let body = request.call().and_then(|mut response| response.body_mut().read_to_string());
+    body.map_err(|error| Error::Unavailable(format!("{url}: {error}")))
 }
 
 /// Compiles an expression that must match a whole name, like Java's `String.matches`.

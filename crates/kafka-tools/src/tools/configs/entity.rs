@@ -13,10 +13,11 @@ pub(super) enum EntityType {
     Group,
     User,
     Client,
+    Ip,
 }
 
 impl EntityType {
-    const ALL: [EntityType; 5] = [Self::Topic, Self::Broker, Self::Group, Self::User, Self::Client];
+    const ALL: [EntityType; 6] = [Self::Topic, Self::Broker, Self::Group, Self::User, Self::Client, Self::Ip];
 
     pub(super) fn name(self) -> &'static str {
         match self {
@@ -25,6 +26,7 @@ impl EntityType {
             Self::Group => "group",
             Self::User => "user",
             Self::Client => "client",
+            Self::Ip => "ip",
         }
     }
 
@@ -34,7 +36,7 @@ impl EntityType {
             Self::Topic => Some(ResourceType::Topic),
             Self::Broker => Some(ResourceType::Broker),
             Self::Group => Some(ResourceType::Group),
-            Self::User | Self::Client => None,
+            Self::User | Self::Client | Self::Ip => None,
         }
     }
 
@@ -80,7 +82,9 @@ pub(super) fn selected(args: &Args) -> Result<(Entity<'_>, Option<Entity<'_>>)> 
             Err(usage(&format!("'{id}' is not a valid broker ID")))
         }
         [only] => Ok((only, None)),
-        [a, b] if a.kind != b.kind && a.kind.resource_type().or(b.kind.resource_type()).is_none() => Ok((a, Some(b))),
+        [a, b] if [EntityType::User, EntityType::Client].iter().all(|kind| [a.kind, b.kind].contains(kind)) => {
+            Ok((a, Some(b)))
+        }
         _ => Err(usage("only the entity types users and clients can be combined")),
     }
 }

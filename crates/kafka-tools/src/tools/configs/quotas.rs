@@ -24,10 +24,12 @@ const MATCH_ANY: i8 = 2;
 
 pub(super) fn describe(client: &mut Client, entities: &[Entity<'_>]) -> Result<()> {
     for entry in fetch(client, entities)? {
-        let parts = [("user", "user-principal"), ("client-id", "client-id")].into_iter().filter_map(|(kind, noun)| {
-            let name = &entry.entity.iter().find(|part| part.entity_type.as_str() == kind)?.entity_name;
-            Some(name.as_ref().map_or_else(|| format!("the default {noun}"), |name| format!("{noun} '{name}'")))
-        });
+        let parts = [("user", "user-principal"), ("client-id", "client-id"), ("ip", "ip")].into_iter().filter_map(
+            |(kind, noun)| {
+                let name = &entry.entity.iter().find(|part| part.entity_type.as_str() == kind)?.entity_name;
+                Some(name.as_ref().map_or_else(|| format!("the default {noun}"), |name| format!("{noun} '{name}'")))
+            },
+        );
         let values = entry.values.iter().map(|quota| format!("{}={}", quota.key, java_float(quota.value)));
         outln!("Quota configs for {} are {}", join(parts, ", "), join(values, ", "));
     }
@@ -69,5 +71,5 @@ fn fetch(client: &mut Client, entities: &[Entity<'_>]) -> Result<Vec<describe_cl
 }
 
 fn type_name(entity: &Entity<'_>) -> &'static str {
-    if entity.kind == EntityType::User { "user" } else { "client-id" }
+    if entity.kind == EntityType::Client { "client-id" } else { entity.kind.name() }
 }

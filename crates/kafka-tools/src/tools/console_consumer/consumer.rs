@@ -1,6 +1,7 @@
 //! The life cycle of librdkafka's consumer: subscribing, polling and closing.
 
 use std::{
+    collections::BTreeSet,
     sync::{
         Mutex,
         mpsc::{self, Receiver, RecvTimeoutError},
@@ -39,15 +40,15 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Waiting is limited only by `--timeout-ms`.
 const UNLIMITED: Duration = Duration::from_secs(100 * 365 * 86_400);
 
-pub(super) enum Subscription {
+pub(in crate::tools) enum Subscription {
     Topic(String),
     /// Matched here, because librdkafka's patterns have POSIX syntax and also match internal topics.
     Pattern(Regex),
-    /// A partition and its start position, read without a group.
-    Partition(TopicPartition, Offset),
+    /// Partitions and their start positions, read without a group.
+    Partitions(Vec<(TopicPartition, Offset)>),
 }
 
-pub(super) struct Consumer {
+pub(in crate::tools) struct Consumer {
     client: Client,
     config: Config,
     subscription: Subscription,
@@ -68,14 +69,14 @@ struct Session {
 }
 
 impl Consumer {
-    pub(super) fn new(subscription: Subscription, properties: &Properties) -> Result<Consumer> {
+    pub(in crate::tools) fn new(subscription: Subscription, properties: &Properties) -> Result<Consumer> {
         let client = Client::new(properties)?;
         let mut config = config::translate(&client, properties)?;
         match subscription {
             Subscription::Topic(_) => {}
             // A matching topic that is deleted must not be created again.
             Subscription::Pattern(_) => config.set("allow.auto.create.topics", false),
-            Subscription::Partition(..) => config.set("enable.auto.commit", false),
+            Subscription::Partitions(_) => config.set("enable.auto.commit", false),
         }
         Ok(Consumer {
             client,
@@ -92,7 +93,7 @@ impl Consumer {
 
     /// Waits for one record, through any outage, and passes it to `print`. Its offset is committed only if `print`
     /// succeeds. The outer error is the consumer's, and the inner error is that of `print`.
-    pub(super) fn poll<E>(
+    pub(in crate::tools) fn poll<E>(
         &mut self,
         deadline: Option<Instant>,
         print: impl FnOnce(&BorrowedMessage<'_>) -> std::result::Result<(), E>,
@@ -121,7 +122,7 @@ impl Consumer {
     }
 
     /// Commits the stored offsets and leaves the group. Another signal ends the wait.
-    pub(super) fn close(mut self) {
+    pub(in crate::tools) fn close(mut self) {
         let Some(Session { consumer, events, .. }) = self.session else { return };
         let (finished, closed) = mpsc::channel::<()>();
         thread::spawn(move || drop((consumer, finished)));
@@ -140,7 +141,7 @@ impl Consumer {
     }
 
     fn handle_events(&mut self) -> Result<()> {
-        let has_group = !matches!(self.subscription, Subscription::Partition(..));
+        let has_group = !matches!(self.subscription, Subscription::Partitions(_));
         for event in self.session.iter().flat_map(|session| session.events.try_iter()) {
             match event {
                 Event::Warning(warning) => self.client.warn(warning),
@@ -183,19 +184,29 @@ impl Consumer {
                 topics.retain(|name, topic| pattern.is_match(name) && (self.include_internal || !topic.is_internal));
                 Ok(topics.into_keys().collect())
             }
-            Subscription::Topic(topic) | Subscription::Partition(TopicPartition { topic, .. }, _) => {
+            Subscription::Topic(topic) => {
                 self.client.wait_for_topic(topic, self.auto_create, UNLIMITED)?;
                 Ok(vec![topic.clone()])
+            }
+            Subscription::Partitions(partitions) => {
+                let topics: BTreeSet<String> =
+                    partitions.iter().map(|(partition, _)| partition.topic.clone()).collect();
+                topics
+                    .iter()
+                    .try_for_each(|topic| self.client.wait_for_topic(topic, self.auto_create, UNLIMITED).map(drop))?;
+                Ok(topics.into_iter().collect())
             }
         }
     }
 }
 
 fn subscribe(consumer: &BaseConsumer<Context>, subscription: &Subscription, topics: &[String]) -> KafkaResult<()> {
-    if let Subscription::Partition(TopicPartition { topic, partition }, offset) = subscription {
-        preload_metadata(consumer.client(), topic);
+    if let Subscription::Partitions(partitions) = subscription {
+        topics.iter().for_each(|topic| preload_metadata(consumer.client(), topic));
         let mut assignment = TopicPartitionList::new();
-        assignment.add_partition_offset(topic, *partition, *offset)?;
+        for (TopicPartition { topic, partition }, offset) in partitions {
+            assignment.add_partition_offset(topic, *partition, *offset)?;
+        }
         return consumer.assign(&assignment);
     }
     if topics.is_empty() {

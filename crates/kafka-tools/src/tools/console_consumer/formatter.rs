@@ -4,7 +4,7 @@ use std::panic::{self, AssertUnwindSafe};
 
 use rdkafka::{
     Message, Timestamp,
-    message::{BorrowedMessage, Header, Headers},
+    message::{Header, Headers},
 };
 
 use crate::{
@@ -42,7 +42,7 @@ type Deserializer = fn(&[u8]) -> Option<String>;
 /// The error describes the defect of the record.
 type Written = std::result::Result<(), &'static str>;
 
-pub(super) struct Formatter {
+pub(in crate::tools) struct Formatter {
     columns: Vec<Column>,
     column_separator: String,
     line_separator: String,
@@ -54,7 +54,7 @@ pub(super) struct Formatter {
 }
 
 impl Formatter {
-    pub(super) fn new(args: &Args) -> Result<Formatter> {
+    pub(in crate::tools) fn new(args: &Args) -> Result<Formatter> {
         let mut properties =
             Properties::load_untrimmed(args.value("formatter-config"), &args.values("formatter-property"))?;
         for (flag, key) in [("key-deserializer", "key.deserializer"), ("value-deserializer", "value.deserializer")] {
@@ -92,10 +92,11 @@ impl Formatter {
         })
     }
 
-    pub(super) fn format(&self, record: &BorrowedMessage<'_>) -> Result<Vec<u8>> {
+    /// Only a share consumer has a `delivery_count`.
+    pub(in crate::tools) fn format(&self, record: &impl Message, delivery_count: Option<i16>) -> Result<Vec<u8>> {
         let mut line = Vec::new();
         for (position, column) in self.columns.iter().enumerate() {
-            self.write_column(*column, record, &mut line).map_err(|defect| {
+            self.write_column(*column, record, delivery_count, &mut line).map_err(|defect| {
                 let (topic, partition, offset) = (record.topic(), record.partition(), record.offset());
                 Error::Invalid(format!("offset {offset} of {topic}-{partition} has {defect}"))
             })?;
@@ -105,7 +106,13 @@ impl Formatter {
         Ok(line)
     }
 
-    fn write_column(&self, column: Column, record: &BorrowedMessage<'_>, line: &mut Vec<u8>) -> Written {
+    fn write_column(
+        &self,
+        column: Column,
+        record: &impl Message,
+        delivery_count: Option<i16>,
+        line: &mut Vec<u8>,
+    ) -> Written {
         let text = match column {
             Column::Timestamp => match record.timestamp() {
                 Timestamp::CreateTime(ms) => format!("CreateTime:{ms}"),
@@ -115,7 +122,9 @@ impl Formatter {
             },
             Column::Partition => format!("Partition:{}", record.partition()),
             Column::Offset => format!("Offset:{}", record.offset()),
-            Column::Delivery => "Delivery:NOT_PRESENT".to_owned(),
+            Column::Delivery => {
+                delivery_count.map_or_else(|| "Delivery:NOT_PRESENT".to_owned(), |count| format!("Delivery:{count}"))
+            }
             Column::Headers => return self.write_headers(record, line),
             Column::Key => return self.write_field(self.key, record.key(), line),
             Column::Value => return self.write_field(self.value, record.payload(), line),
@@ -124,7 +133,7 @@ impl Formatter {
         Ok(())
     }
 
-    fn write_headers(&self, record: &BorrowedMessage<'_>, line: &mut Vec<u8>) -> Written {
+    fn write_headers(&self, record: &impl Message, line: &mut Vec<u8>) -> Written {
         // The rdkafka crate panics on such a key, and has no other way to read headers.
         let read = AssertUnwindSafe(|| Vec::from_iter(record.headers().into_iter().flat_map(Headers::iter)));
         let headers = panic::catch_unwind(read).map_err(|_| "a header key that is not valid UTF-8")?;
