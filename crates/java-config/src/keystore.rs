@@ -7,6 +7,11 @@ mod jks;
 mod pem;
 mod pkcs12;
 
+use openssl::{
+    ec::{EcGroup, EcKey},
+    pkey::PKey,
+};
+
 use crate::Error;
 
 /// A private key with its certificates.
@@ -47,7 +52,17 @@ pub fn identity(bytes: &[u8], store_password: Option<&str>, key_password: Option
         Format::Pkcs12 => pkcs12::identity(bytes, store_password.or(key_password)),
         Format::Pem => pem::identity(bytes, key_password),
     }
+    .map(|identity| Identity { key: with_public_point(&identity.key).unwrap_or(identity.key), ..identity })
     .map_err(Error::KeyStore)
+}
+
+/// Java omits the optional public point from an EC key, and rustls requires it. Returns `None` for other keys.
+fn with_public_point(pkcs8: &[u8]) -> Option<Vec<u8>> {
+    // OpenSSL computes the point, but omits it again when it encodes the same object.
+    let key = PKey::private_key_from_pkcs8(pkcs8).ok()?.ec_key().ok()?;
+    let curve = EcGroup::from_curve_name(key.group().curve_name()?).ok()?;
+    let complete = EcKey::from_private_components(&curve, key.private_key(), key.public_key()).ok()?;
+    PKey::from_ec_key(complete).ok()?.private_key_to_pkcs8().ok()
 }
 
 /// Returns the certificates that a truststore trusts, in DER. As in Java, that includes the certificate of a key entry.
