@@ -33,7 +33,7 @@ RUN mkdir /etc/postgresql-common && \
     echo 'create_main_cluster = false' >/etc/postgresql-common/createcluster.conf && \
     apt-get update && \
     DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
-        "postgresql-$POSTGRES_MAJOR" ca-certificates curl libnss-wrapper net-tools netcat-openbsd procps && \
+        "postgresql-$POSTGRES_MAJOR" ca-certificates curl libnss-wrapper net-tools netcat-openbsd procps socat wget && \
     rm -r /var/lib/apt/lists/* /etc/ssl/*/ssl-cert-snakeoil.* \
         /usr/lib/postgresql/*/lib/bitcode /usr/lib/postgresql/*/lib/llvmjit* /usr/lib/*/libLLVM* /usr/lib/*/libz3*
 COPY --from=build-tools /usr/local/bin/pgqueue-gateway /usr/local/bin/pgqueue-kafka-tools /usr/local/bin/
@@ -47,7 +47,8 @@ ENV PATH=/usr/lib/postgresql/$POSTGRES_MAJOR/bin:$PATH \
     PGQUEUE_GATEWAY_POSTGRES_SOCKET_DIR=/run/postgresql
 EXPOSE 9092 8081
 VOLUME /var/lib/kafka/data
-USER 1000:1000
+# Without a group, the user keeps its supplementary group 0, which can write to a volume of Bitnami's or Strimzi's image.
+USER 1000
 WORKDIR /home/appuser
 # Like Kafka's images, this one has no ENTRYPOINT and no HEALTHCHECK: Compose files also use it for containers that run a
 # tool or a shell instead of a broker.

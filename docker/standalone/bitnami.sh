@@ -14,5 +14,6 @@ run_bitnami_init_scripts() {
       source "$script"
     fi
   done
-  install -D -m 644 /dev/null "$marker"
+  # In a read-only container without a volume, the scripts run at every start.
+  [[ ! -w ${marker%/*} ]] || install -m 644 /dev/null "$marker"
 }

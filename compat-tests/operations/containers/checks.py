@@ -68,7 +68,7 @@ def dockerfile():
     assert stages[-1]["Name"] == "slim", stages[-1]["Name"]
     users = {stage["Name"]: stage["User"] for stage in stages}
     for target in TARGETS.values():
-        assert re.fullmatch(r"[1-9]\d*:[1-9]\d*", users[target]), (target, users[target])
+        assert re.fullmatch(r"[1-9]\d*(:[1-9]\d*)?", users[target]), (target, users[target])
 
 
 def context():

@@ -54,7 +54,7 @@ class Container:
         )
         self._mount_root(image)
         image.prepare(self.root, environment)
-        anonymous = [(secrets.token_hex(6), path, False) for path in set(image.volumes) - {each[1] for each in mounts}]
+        anonymous = [(secrets.token_hex(32), path, False) for path in set(image.volumes) - {each[1] for each in mounts}]
         for source, target, is_read_only in sorted([*anonymous, *mounts], key=lambda each: each[1]):
             path = self.root / target.lstrip("/")
             bind(source if isinstance(source, Path) else volume(source, path), path, is_read_only)
@@ -121,8 +121,11 @@ class Container:
         uid, gid, home = resolve_user(self.root, facts["user"])
         environment = {"PATH": PATH, "HOME": home, "HOSTNAME": facts["hostname"], **facts["environment"]}
         capabilities = ",".join(["-all", *(f"+{name}" for name in CAPABILITIES if uid == "0")])
+        # Docker adds a user's supplementary groups only if no group is given.
+        is_known = f":x:{uid}:" in (self.root / "etc/passwd").read_text()
+        groups = "--init-groups" if is_known and ":" not in facts["user"] else "--clear-groups"
         return [
-            "chroot", self.root, "/usr/bin/setpriv", "--reuid", uid, "--regid", gid, "--clear-groups", "--inh-caps=-all",
+            "chroot", self.root, "/usr/bin/setpriv", "--reuid", uid, "--regid", gid, groups, "--inh-caps=-all",
             f"--bounding-set={capabilities}", "--no-new-privs",
             "/usr/bin/env", "-i", f"--chdir={facts['workdir']}", *(f"{name}={value}" for name, value in environment.items()),
             *command,

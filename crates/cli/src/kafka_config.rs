@@ -24,11 +24,12 @@ use gateway::{
 };
 use tracing::{info, warn};
 
-use self::{listeners::Fallback, scopes::Scopes, settings::Settings, unused::Unused, users::Users};
 pub(crate) use self::{
+    cluster::Controller,
     options::{Defaults, Options},
     sources::Sources,
 };
+use self::{listeners::Fallback, scopes::Scopes, settings::Settings, unused::Unused, users::Users};
 
 /// Parses the command line again with these defaults, which our own flags and variables override.
 pub(crate) type Parse<'p> = &'p dyn Fn(&Defaults) -> Result<Config, String>;
@@ -41,7 +42,8 @@ pub(crate) struct KafkaConfig {
     pub(crate) multi_broker_setting: Option<String>,
     /// The node is a KRaft controller and not a broker.
     pub(crate) is_controller_only: bool,
-    /// The broker expects ZooKeeper to assign its ID.
+    pub(crate) controller: Controller,
+    /// The broker expects ZooKeeper or Redpanda's cluster to assign its ID.
     pub(crate) needs_generated_id: bool,
     unused: Unused,
     warnings: Vec<String>,
@@ -79,6 +81,7 @@ pub(crate) fn load(
         log_dirs: log_dirs.iter().flat_map(|dirs| dirs.items()).map(PathBuf::from).collect(),
         multi_broker_setting: cluster::multi_broker_setting(&settings),
         is_controller_only: cluster::is_controller_only(&settings),
+        controller: cluster::controller(&settings),
         needs_generated_id: cluster::needs_generated_id(&settings) && !options.overrides("node.id"),
         ..KafkaConfig::default()
     };

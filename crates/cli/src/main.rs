@@ -32,7 +32,7 @@ mod traces;
 mod units;
 mod users;
 
-use std::process::ExitCode;
+use std::{process::ExitCode, thread};
 
 use failure::Failure;
 use kafka_config::KafkaConfig;
@@ -43,6 +43,9 @@ use traces::Traces;
 /// error where the system's allocator would end the process (storage.md Invariant 8).
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// Tokio's default.
+const MAX_BLOCKING_THREADS: usize = 512;
 
 fn main() -> ExitCode {
     match settings::from_process().and_then(run) {
@@ -75,7 +78,13 @@ fn run(cli: Cli) -> Result<u8, Failure> {
 }
 
 fn run_command(command: Command, kafka: KafkaConfig) -> Result<(), Failure> {
-    let runtime = tokio::runtime::Builder::new_multi_thread()
+    let mut runtime = tokio::runtime::Builder::new_multi_thread();
+    let allowance = local_postgres::thread_allowance();
+    if thread::available_parallelism().is_ok_and(|cores| cores.get() > allowance) {
+        runtime.worker_threads(allowance);
+    }
+    let runtime = runtime
+        .max_blocking_threads(allowance.min(MAX_BLOCKING_THREADS))
         .enable_all()
         .build()
         .map_err(|error| Failure::failed(format!("cannot start the runtime: {error}")))?;
@@ -94,7 +103,7 @@ fn run_command(command: Command, kafka: KafkaConfig) -> Result<(), Failure> {
         Command::Schemas(command) => runtime.block_on(schemas::run(command)),
         Command::Users(options) => runtime.block_on(users::run(options)),
         Command::Health(options) => runtime.block_on(health::run(options)),
-        Command::CreateTemplate { dir } => local_postgres::create_template(&dir).map_err(Failure::failed),
+        Command::CreateTemplate { dir } => runtime.block_on(standalone::create_template(&dir)),
         Command::Completions { shell } => shell_support::print_completions(shell),
         Command::ManPages { dir } => shell_support::write_man_pages(&dir),
         Command::ApiTable => output::print_text(&gateway::api::markdown_table()),

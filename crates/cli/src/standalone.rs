@@ -1,5 +1,6 @@
 //! `standalone`: runs like a Kafka broker's container, with its own PostgreSQL server unless a database URL is set.
 
+mod controller;
 mod data_dir;
 mod init;
 mod postgres;
@@ -19,8 +20,13 @@ use gateway::{
 use tokio::time::sleep;
 use tracing::{info, warn};
 
-pub(crate) use self::init::run_if_pid_1;
-use crate::{failure::Failure, kafka_config::KafkaConfig, output, serve, service_manager, signals::Signals};
+pub(crate) use self::{init::run_if_pid_1, postgres::create_template};
+use crate::{
+    failure::Failure,
+    kafka_config::{Controller, KafkaConfig},
+    output, serve, service_manager,
+    signals::Signals,
+};
 
 /// How often startup checks whether PostgreSQL or the gateway is ready.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
@@ -37,8 +43,8 @@ pub(crate) struct StandaloneOptions {
 
     /// Directory in which to keep the built-in PostgreSQL server's data (Kafka: `log.dirs`)
     ///
-    /// Defaults to `/var/lib/kafka/data`, or to a volume that is mounted where Bitnami's or wurstmeister's image keeps
-    /// its data. The gateway only writes to the subdirectory `pgqueue-gateway`.
+    /// Defaults to `/var/lib/kafka/data`, or to a volume that is mounted where another Kafka image keeps its data.
+    /// The gateway only writes to the subdirectory `pgqueue-gateway`.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
@@ -56,7 +62,7 @@ pub(crate) struct StandaloneOptions {
     #[arg(long, value_name = "DIR")]
     postgres_socket_dir: Option<PathBuf>,
 
-    /// Template to copy on the first start instead of running `initdb`; see `create-template`
+    /// Template to copy on the first start instead of running `initdb` and the migrations; see `create-template`
     ///
     /// It is ignored if it does not exist or has another major version than the installed PostgreSQL.
     #[arg(long, value_name = "DIR")]
@@ -78,6 +84,8 @@ pub(crate) async fn run(mut options: StandaloneOptions, kafka: KafkaConfig) -> R
     let mut signals = Signals::new()?;
     if kafka.is_controller_only {
         info!("process.roles is controller, and the gateway needs no controller; idling until shutdown");
+        controller::listen(&kafka.controller).await;
+        announce_ready(kafka.controller.node_id);
         return idle(&mut signals).await;
     }
     avoid_busy_http_port(&mut options.config.server.http_listen);
@@ -99,9 +107,12 @@ pub(crate) async fn run(mut options: StandaloneOptions, kafka: KafkaConfig) -> R
         if options.postgres_listen.is_some() {
             warn!("--postgres-listen has no effect because a database URL is set");
         }
-        return serve::run_with(options.config, &mut signals, async |handle| announce(handle, node_id).await).await;
+        return serve::run_with(options.config, &mut signals, async |handle| {
+            announce(handle, node_id, kafka.controller).await
+        })
+        .await;
     }
-    if let Some(setting) = kafka.multi_broker_setting.filter(|_| !options.single_broker) {
+    if let Some(setting) = kafka.multi_broker_setting.as_ref().filter(|_| !options.single_broker) {
         return Err(Failure::refused(format!(
             "{setting}, which indicates a cluster of several brokers, and brokers form one cluster only if they share \
              a database. Add this line to the environment of every broker:\n  \
@@ -116,7 +127,8 @@ pub(crate) async fn run(mut options: StandaloneOptions, kafka: KafkaConfig) -> R
             info!("--postgres-only is set; not accepting Kafka connections");
             return idle(&mut signals).await;
         }
-        serve::run_with(options.config, &mut signals, async |handle| announce(handle, node_id).await).await
+        serve::run_with(options.config, &mut signals, async |handle| announce(handle, node_id, kafka.controller).await)
+            .await
     };
     tokio::select! {
         served = serve => served,
@@ -132,21 +144,27 @@ async fn idle(signals: &mut Signals) -> Result<(), Failure> {
 
 /// Prints the phrases of Kafka's log that Testcontainers and start scripts wait for, once clients can be served and
 /// after each change of the advertised listeners.
-async fn announce(handle: &Handle, node_id: i32) {
+async fn announce(handle: &Handle, node_id: i32, mut controller: Controller) {
     while !handle.is_ready() {
         sleep(POLL_INTERVAL).await;
     }
-    let line = format!(
-        "pgqueue-gateway is ready: [KafkaServer id={node_id}] started (kafka.server.KafkaServer), Kafka Server started, \
-         Transitioning from RECOVERY to RUNNING"
-    );
-    // The gateway keeps running if standard output is closed.
-    let _ = output::print(&[line]);
+    controller.cluster_id = handle.store().cluster.cluster_id().await.unwrap_or(controller.cluster_id);
+    controller::listen(&Controller { node_id, ..controller }).await;
+    announce_ready(node_id);
     loop {
         handle.advertised_listeners_changed().await;
         let line = "pgqueue-gateway advertises the new listeners: Checking need to trigger auto leader balancing";
         let _ = output::print(&[line.to_owned()]);
     }
+}
+
+fn announce_ready(node_id: i32) {
+    let line = format!(
+        "pgqueue-gateway is ready: [KafkaServer id={node_id}] started (kafka.server.KafkaServer), Kafka Server started, \
+         Transitioning from RECOVERY to RUNNING, Successfully started Redpanda!"
+    );
+    // The gateway keeps running if standard output is closed.
+    let _ = output::print(&[line]);
 }
 
 /// ZooKeeper would assign a unique ID above 1000. The addresses distinguish brokers, and do not change on a restart.

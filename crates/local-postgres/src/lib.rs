@@ -16,11 +16,13 @@ mod port;
 mod programs;
 mod publish;
 mod supervised;
+mod task_limit;
 
 pub use error::Error;
 pub use os_user::is_root;
 pub use port::ReservedPort;
 pub use supervised::{Endpoints, SupervisedPostgres, create_template};
+pub use task_limit::thread_allowance;
 
 use os_user::OsUser;
 use programs::Programs;

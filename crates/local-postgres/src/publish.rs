@@ -5,12 +5,13 @@
 
 use std::{
     fs::{self, File},
-    io,
+    io, iter,
     path::{Path, PathBuf},
+    sync::atomic::{AtomicUsize, Ordering},
     thread,
 };
 
-use crate::Error;
+use crate::{Error, thread_allowance};
 
 pub(crate) const DATA: &str = "data";
 pub(crate) const UNFINISHED: &str = "data.unfinished";
@@ -46,13 +47,16 @@ pub(crate) fn publish(dir: &Path, flush: bool) -> Result<(), Error> {
 pub(crate) fn flush_tree(root: &Path) -> io::Result<()> {
     let mut paths = Vec::new();
     list(root.to_owned(), &mut paths)?;
+    let next = AtomicUsize::new(0);
+    let flush_all =
+        || iter::from_fn(|| paths.get(next.fetch_add(1, Ordering::Relaxed))).try_for_each(|path| flush_one(path));
     thread::scope(|scope| {
-        let shares = paths.chunks(paths.len().div_ceil(FLUSH_THREADS));
-        let threads: Vec<_> =
-            shares.map(|share| scope.spawn(|| share.iter().try_for_each(|path| flush_one(path)))).collect();
-        threads
-            .into_iter()
-            .try_for_each(|thread| thread.join().unwrap_or_else(|_| Err(io::Error::other("flush failed"))))
+        // This thread does the work of any that cannot be created.
+        let spawn = |_| thread::Builder::new().spawn_scoped(scope, flush_all).ok();
+        let threads: Vec<_> = (1..FLUSH_THREADS.min(thread_allowance())).map_while(spawn).collect();
+        threads.into_iter().fold(flush_all(), |flushed, thread| {
+            flushed.and(thread.join().unwrap_or_else(|_| Err(io::Error::other("flush failed"))))
+        })
     })
 }
 

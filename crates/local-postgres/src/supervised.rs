@@ -13,6 +13,11 @@ use std::{
     thread::{self, JoinHandle},
 };
 
+use nix::{
+    errno::Errno,
+    unistd::{AccessFlags, access},
+};
+
 use self::process::Process;
 pub use self::template::create_template;
 use crate::{
@@ -89,7 +94,8 @@ impl SupervisedPostgres {
         let tcp = endpoints.tcp;
         let installation = Installation { dir, programs, user, tcp, socket_dir, has_temporary_socket_dir, log, _lock };
         let (process, data) = (installation.launch(is_provisional)?, installation.data(is_provisional));
-        let early_flush = is_provisional.then(|| thread::spawn(move || flush_tree(&data)));
+        let early_flush =
+            is_provisional.then(|| thread::Builder::new().spawn(move || flush_tree(&data)).ok()).flatten();
         Ok(Self { process, is_provisional, early_flush, installation })
     }
 
@@ -114,6 +120,12 @@ impl SupervisedPostgres {
         self.is_provisional = false;
         self.process = self.installation.launch(false)?;
         Ok(())
+    }
+
+    /// # Errors
+    /// The server did not shut down cleanly.
+    pub fn stop(mut self) -> Result<(), Error> {
+        self.process.stop()
     }
 
     /// The superuser's connection URL, through the Unix socket.
@@ -222,7 +234,9 @@ fn programs_for(dir: &Path) -> Result<Programs, Error> {
 
 /// Also returns whether the directory is temporary.
 fn prepare_socket_dir(dir: &Path, endpoints: &Endpoints, user: &OsUser) -> Result<(PathBuf, bool), Error> {
-    let (path, is_temporary) = match &endpoints.socket_dir {
+    // In a read-only container, the image's socket directory exists but cannot be used.
+    let is_usable = |path: &&PathBuf| access(*path, AccessFlags::W_OK) != Err(Errno::EROFS);
+    let (path, is_temporary) = match endpoints.socket_dir.as_ref().filter(is_usable) {
         Some(path) => (std::path::absolute(path).map_err(|error| Error::io(path, error))?, false),
         // A comma would separate hosts in the connection URL.
         None if dir.as_os_str().len() <= LONGEST_SOCKET_DIR && !dir.to_string_lossy().contains([',', '"']) => {

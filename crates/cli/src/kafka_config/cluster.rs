@@ -1,6 +1,9 @@
 //! Infers the shape of the Kafka cluster from one node's settings.
 
-use super::settings::{Setting, Settings};
+use super::{
+    listeners,
+    settings::{Setting, Settings},
+};
 
 const OFFSETS_REPLICATION: &str = "offsets.topic.replication.factor";
 const REPLICA_COUNTS: [&str; 4] = [
@@ -10,12 +13,30 @@ const REPLICA_COUNTS: [&str; 4] = [
     "transaction.state.log.replication.factor",
 ];
 
+/// The node as a KRaft controller.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Controller {
+    pub(crate) node_id: i32,
+    pub(crate) cluster_id: String,
+    /// The `HOST:PORT` of each controller listener, and whether it is plaintext.
+    pub(crate) listeners: Vec<(String, bool)>,
+}
+
+pub(super) fn controller(settings: &Settings) -> Controller {
+    Controller {
+        node_id: settings.get("node.id").and_then(|id| id.value.parse().ok()).unwrap_or(1),
+        cluster_id: settings.get("cluster.id").map(|id| id.value.clone()).unwrap_or_default(),
+        listeners: listeners::of_controller(settings),
+    }
+}
+
 pub(super) fn is_controller_only(settings: &Settings) -> bool {
     has_only_role(settings, "controller")
 }
 
 pub(super) fn needs_generated_id(settings: &Settings) -> bool {
-    settings.get("zookeeper.connect").is_some() && settings.get("node.id").is_none()
+    let is_generated = settings.get("broker.id.generation.enable").is_some_and(|enable| enable.value == "true");
+    (is_generated || settings.get("zookeeper.connect").is_some()) && settings.get("node.id").is_none()
 }
 
 /// Describes a setting that only makes sense if there are other nodes.

@@ -86,6 +86,20 @@ pub(super) fn complete(settings: &mut Settings, options: &Options, fallback: Fal
     Ok(Completed { known_names, is_default: false })
 }
 
+/// The address of each controller listener, and whether its protocol is plaintext.
+pub(super) fn of_controller(settings: &Settings) -> Vec<(String, bool)> {
+    let list = |name: &str| settings.get(name).map(|setting| parse(setting.items())).unwrap_or_default();
+    let names = controller_names(settings, &list(ADVERTISED));
+    let protocols = settings.get(PROTOCOLS).map(|map| map.value.to_uppercase().replace(' ', "")).unwrap_or_default();
+    let is_plaintext = |name: &str| {
+        let protocol =
+            protocols.split(',').find_map(|entry| entry.strip_prefix(name)?.strip_prefix(':')).unwrap_or(name);
+        !protocol.contains("SSL") && !protocol.contains("SASL")
+    };
+    let listeners = list(LISTENERS).into_iter().filter(|(name, _)| names.contains(name));
+    listeners.map(|(name, address)| (address, is_plaintext(&name))).collect()
+}
+
 /// Removes white space from the protocol map, and returns the protocols by listener name.
 fn normalize_protocols(settings: &mut Settings, options: &Options) -> BTreeMap<String, String> {
     // The default of confluentinc/confluent-local.

@@ -8,31 +8,77 @@ use std::{
 };
 
 use local_postgres::SupervisedPostgres;
+use nix::unistd::{AccessFlags, access};
 use tracing::warn;
 
 const SUBDIRECTORY: &str = "pgqueue-gateway";
 /// The volume of apache/kafka and confluentinc/cp-kafka.
 const DEFAULT_LOG_DIR: &str = "/var/lib/kafka/data";
-/// The log directories of other images, each with the paths at which Compose files mount its volume.
-const OTHER_LOG_DIRS: [(&str, &[&str]); 2] =
-    [("/bitnami/kafka/data", &["/bitnami", "/bitnami/kafka", "/bitnami/kafka/data"]), ("/kafka", &["/kafka"])];
+/// The log directories of Kafka's images, each with the paths at which Compose files mount its volume.
+const LOG_DIRS: [(&str, &[&str]); 14] = [
+    ("/bitnami/kafka/data", &["/bitnami", "/bitnami/kafka", "/bitnami/kafka/data"]),
+    // Bitnami's user may have created the directory above.
+    ("/bitnami/kafka", &["/bitnami", "/bitnami/kafka"]),
+    ("/bitnami", &["/bitnami"]),
+    ("/kafka", &["/kafka"]),
+    (DEFAULT_LOG_DIR, &[DEFAULT_LOG_DIR]),
+    ("/kafka/data", &["/kafka/data"]),
+    ("/kafka/kafka-logs", &["/kafka/kafka-logs"]),
+    ("/tmp/kafka-logs", &["/tmp/kafka-logs"]),
+    ("/tmp/kraft-combined-logs", &["/tmp/kraft-combined-logs"]),
+    ("/tmp/kraft-broker-logs", &["/tmp/kraft-broker-logs"]),
+    ("/var/lib/kraft/data", &["/var/lib/kraft", "/var/lib/kraft/data"]),
+    ("/var/lib/redpanda/data", &["/var/lib/redpanda", "/var/lib/redpanda/data"]),
+    ("/opt/kafka/data", &["/opt/kafka/data"]),
+    // The image's anonymous volume hides the default directory of this volume.
+    ("/var/lib/kafka", &["/var/lib/kafka"]),
+];
 
 /// Returns the server's directory: in the log directory that already has one, else in the first.
 pub(super) fn choose(option: Option<&Path>, log_dirs: &[PathBuf]) -> PathBuf {
+    // Only Linux has this file, and only Linux runs these images.
+    let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
     let log_dirs = match option {
         Some(dir) => vec![dir.to_owned()],
         None if !log_dirs.is_empty() => log_dirs.to_vec(),
-        // Only Linux has this file, and only Linux runs these images.
-        None => default_log_dirs(&fs::read_to_string("/proc/self/mounts").unwrap_or_default()),
+        None => return choose_volume(&mounts),
     };
     let existing = log_dirs.iter().find(|dir| SupervisedPostgres::exists(&dir.join(SUBDIRECTORY)));
     existing.or(log_dirs.first()).map_or(Path::new(DEFAULT_LOG_DIR), PathBuf::as_path).join(SUBDIRECTORY)
 }
 
-fn default_log_dirs(mounts: &str) -> Vec<PathBuf> {
-    let is_mounted = |path: &&str| mounts.lines().any(|line| line.split(' ').nth(1) == Some(*path));
-    let mounted = OTHER_LOG_DIRS.iter().filter(|(_, volumes)| volumes.iter().any(is_mounted)).map(|(dir, _)| *dir);
-    mounted.chain([DEFAULT_LOG_DIR]).map(PathBuf::from).collect()
+fn choose_volume(mounts: &str) -> PathBuf {
+    let (volumes, default) = (volumes(mounts), Path::new(DEFAULT_LOG_DIR));
+    let has_data = |dir: &&Path| SupervisedPostgres::exists(&dir.join(SUBDIRECTORY));
+    let existing = volumes.iter().copied().chain([default]).find(has_data);
+    // A volume that is not writable must stop the start, because the default directory would not keep the data.
+    let first = volumes.iter().copied().find(|dir| is_writable(dir)).or(volumes.first().copied());
+    let chosen = existing.or(first).unwrap_or(default);
+    if let Some(volume) = first.filter(|_| !volumes.contains(&chosen)) {
+        warn!(
+            dir = DEFAULT_LOG_DIR, volume = %volume.display(),
+            "the existing data is not on the mounted volume, and is lost with the container's anonymous volumes; see \
+             docs/docker.md#volumes-and-users"
+        );
+    }
+    chosen.join(SUBDIRECTORY)
+}
+
+/// The log directories on named volumes and bind mounts, given the contents of `mountinfo`.
+fn volumes(mounts: &str) -> Vec<&'static Path> {
+    // Docker and Podman name an anonymous volume with 64 hexadecimal digits.
+    let is_anonymous = |name: &str| name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let is_mounted = |path: &&str| {
+        let mut mounts = mounts.lines().filter_map(|line| line.split(' ').nth(3).zip(line.split(' ').nth(4)));
+        mounts.any(|(source, target)| {
+            target == *path && !(target == DEFAULT_LOG_DIR && source.split('/').any(is_anonymous))
+        })
+    };
+    LOG_DIRS.iter().filter(|(_, volumes)| volumes.iter().any(is_mounted)).map(|(dir, _)| Path::new(*dir)).collect()
+}
+
+fn is_writable(dir: &Path) -> bool {
+    dir.ancestors().find(|dir| dir.exists()).is_some_and(|dir| access(dir, AccessFlags::W_OK).is_ok())
 }
 
 /// Creates the log directory that contains `dir`. If it has any contents, it is not changed.
@@ -65,12 +111,14 @@ mod tests {
     #[test]
     fn a_volume_of_another_image_precedes_the_default() {
         let first = |mount: &str| {
-            let mounts =
-                format!("overlay / overlay rw 0 0\n/dev/a {DEFAULT_LOG_DIR} ext4 rw 0 0\n/dev/a {mount} ext4 rw 0 0");
-            default_log_dirs(&mounts).remove(0)
+            let anonymous = format!("2 1 8:1 /volumes/{:064x}/_data {DEFAULT_LOG_DIR} rw", 1);
+            let mounts = format!("1 0 0:1 / / rw\n{anonymous}\n3 1 8:1 /volumes/named/_data {mount} rw");
+            volumes(&mounts).first().copied().unwrap_or(Path::new(DEFAULT_LOG_DIR))
         };
         assert_eq!(first("/bitnami"), Path::new("/bitnami/kafka/data"));
-        assert_eq!(first("/kafka"), Path::new("/kafka"));
+        for path in ["/kafka", "/kafka/data", "/tmp/kafka-logs", "/tmp/kraft-combined-logs", "/var/lib/redpanda/data"] {
+            assert_eq!(first(path), Path::new(path));
+        }
         assert_eq!(first("/bitnami/kafka/config/server.properties"), Path::new(DEFAULT_LOG_DIR));
     }
 }

@@ -3,6 +3,7 @@
 use std::{path::Path, time::Duration};
 
 use local_postgres::{Endpoints, Error, SupervisedPostgres};
+use store::{PostgresConfig, Store, StoreConfig, StoreError};
 use tokio::{task::block_in_place, time::sleep};
 use tracing::{info, warn};
 
@@ -35,12 +36,10 @@ pub(super) async fn start(
         if !wait_until_ready(&mut server, signals).await? {
             return Ok(None);
         }
-        if !options.postgres_only && !options.config.server.no_migrate {
-            let store = migrate::connect(database)?;
-            let migrated = store.schema.migrate().await;
-            store.close().await;
-            migrated.map_err(Failure::failed)?;
-        }
+        let store = migrate::connect(database)?;
+        let migrated = prepare(&store, !options.postgres_only && !options.config.server.no_migrate).await;
+        store.close().await;
+        migrated.map_err(Failure::failed)?;
         block_in_place(|| server.make_durable()).map_err(failure)?;
     }
     if !wait_until_ready(&mut server, signals).await? {
@@ -54,6 +53,34 @@ pub(super) async fn start(
         changed.map_err(|error| Failure::failed(format!("cannot set --postgres-password: {error}")))?;
     }
     Ok(Some(server))
+}
+
+async fn prepare(store: &Store, migrates: bool) -> Result<(), StoreError> {
+    store.schema.adopt_template(&StoreConfig::default().postgres, migrates).await?;
+    if migrates {
+        store.schema.migrate().await?;
+    }
+    Ok(())
+}
+
+/// `create-template`: saves a cluster with the default schema.
+pub(crate) async fn create_template(dir: &Path) -> Result<(), Failure> {
+    let mut signals = Signals::new()?;
+    let spawn = || {
+        local_postgres::create_template(dir)?;
+        SupervisedPostgres::spawn(dir, None, &Endpoints::default(), |_| {})
+    };
+    let mut server = block_in_place(spawn).map_err(Failure::failed)?;
+    if !wait_until_ready(&mut server, &mut signals).await? {
+        return Err(Failure::failed("interrupted; delete the incomplete template"));
+    }
+    let (database_url, ignore_libpq_variables) = (Some(server.url()), true);
+    let store =
+        migrate::connect(&PostgresConfig { database_url, ignore_libpq_variables, ..StoreConfig::default().postgres })?;
+    let migrated = store.schema.migrate_template().await;
+    store.close().await;
+    migrated.map_err(Failure::failed)?;
+    block_in_place(|| server.stop()).map_err(Failure::failed)
 }
 
 /// Returns `false` after a signal. Crash recovery can take long, so there is no timeout.

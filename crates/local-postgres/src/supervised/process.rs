@@ -27,8 +27,15 @@ impl Process {
         // In its own process group, the server does not receive Ctrl-C before the gateway has written its last records.
         command.stdout(Stdio::null()).stderr(Stdio::piped()).process_group(0);
         let mut child = command.spawn().map_err(|error| Error::io(command.get_program(), error))?;
-        let log_reader = child.stderr.take().map(|output| thread::spawn(move || forward_log(output, log)));
-        Ok(Self { child, log_reader })
+        let reader = child.stderr.take().map(|output| thread::Builder::new().spawn(move || forward_log(output, log)));
+        // After an error, dropping this stops the server.
+        let mut process = Self { child, log_reader: None };
+        let failed = |error| Error::Program {
+            program: "postgres".to_owned(),
+            message: format!("cannot create a thread for its log: {error}"),
+        };
+        process.log_reader = reader.transpose().map_err(failed)?;
+        Ok(process)
     }
 
     pub(super) fn check_running(&mut self) -> Result<(), Error> {

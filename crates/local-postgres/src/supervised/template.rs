@@ -1,6 +1,4 @@
-//! A saved result of `initdb`, which is about ten times faster to copy than to create.
-//!
-//! It has no schema and therefore none of the gateway's identifiers or secrets, and its random password is discarded.
+//! A saved cluster, which is much faster to copy than to create. The random password of its superuser is discarded.
 
 use std::{
     fs::{self, Permissions},
