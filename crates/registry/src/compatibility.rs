@@ -85,6 +85,21 @@ impl Registry {
         Ok(candidate.merged(config, previous.as_ref().map(|previous| &previous.definition), version))
     }
 
+    /// Applies the rules for new schemas, except for the violations that the subject's latest version has.
+    async fn check_new_schema_rules(&self, candidate: &Candidate, latest: Option<&SchemaVersion>) -> Result<()> {
+        let (new, checks_defaults) = (candidate.schema.clone(), candidate.is_normalized);
+        let check_defaults =
+            move |schema: &schemas::Schema| if checks_defaults { schema.check_defaults() } else { Ok(()) };
+        let result = self.api_workers.run(move || Ok(new.check_strictly().and_then(|()| check_defaults(&new)))).await?;
+        let Some(latest) = latest.filter(|_| result.is_err()) else { return Ok(result?) };
+        let (new, old) = (candidate.schema.clone(), self.parsed(&latest.schema, &self.api_workers).await?);
+        let check = move || {
+            new.check_strictly_after(&old)?;
+            Ok(if check_defaults(&old).is_ok() { check_defaults(&new) } else { Ok(()) }?)
+        };
+        self.api_workers.run(check).await
+    }
+
     /// Reports only the latest version in `history` with which the candidate is incompatible.
     pub(crate) async fn incompatibilities(
         &self,
@@ -93,11 +108,7 @@ impl Registry {
         config: &Config,
         history: &[SchemaVersion],
     ) -> Result<Vec<String>> {
-        let (schema, checks_defaults) = (candidate.schema.clone(), candidate.is_normalized);
-        let check = move || {
-            schema.check_strictly().and_then(|()| if checks_defaults { schema.check_defaults() } else { Ok(()) })
-        };
-        self.api_workers.run(move || Ok(check()?)).await?;
+        self.check_new_schema_rules(candidate, history.first()).await?;
         let (level, start, mut budget) = (config.level(), Instant::now(), Budget::default());
         let mut reasons = Vec::new();
         let reserved = if config.validate_fields == Some(true) { Some(reserved_fields(metadata)) } else { None };

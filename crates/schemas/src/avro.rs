@@ -64,7 +64,11 @@ impl AvroSchema {
     }
 
     pub(crate) fn check_strictly(&self) -> Result<(), InvalidSchema> {
-        strict::check(self)
+        strict::check(self, None)
+    }
+
+    pub(crate) fn check_strictly_after(&self, previous: &Self) -> Result<(), InvalidSchema> {
+        strict::check(self, Some(previous))
     }
 
     pub(crate) fn check_defaults(&self) -> Result<(), InvalidSchema> {

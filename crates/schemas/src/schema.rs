@@ -109,6 +109,20 @@ impl Schema {
         dispatch!(self, schema => schema.check_strictly())
     }
 
+    /// The same for the next version of `previous`, which can keep the violations that were imported with it.
+    ///
+    /// # Errors
+    /// For example, an Avro name contains a hyphen and is new.
+    pub fn check_strictly_after(&self, previous: &Self) -> Result<(), InvalidSchema> {
+        match (&self.0, &previous.0) {
+            (Parsed::Avro(schema), Parsed::Avro(previous)) => schema.check_strictly_after(previous),
+            (Parsed::Protobuf(_), Parsed::Protobuf(_)) | (Parsed::Json(_), Parsed::Json(_)) => {
+                self.check_strictly().or_else(|error| previous.check_strictly().err().map(drop).ok_or(error))
+            }
+            _ => self.check_strictly(),
+        }
+    }
+
     /// Checks the defaults of Avro fields, which Confluent's registry does only when it normalizes.
     ///
     /// # Errors

@@ -161,13 +161,14 @@ impl<'a> Checker<'a> {
         Ok(())
     }
 
-    /// Java omits this rule of the specification, although a changed scale multiplies every value by a power of ten.
+    /// Java ignores decimals, although a changed scale multiplies every value by a power of ten. The precision does
+    /// not affect the encoding, but a reader with a lower one rejects large values.
     fn decimals(&mut self, reader: &Type, writer: &Type) {
         if let (Some(to), Some(from)) = (reader.decimal, writer.decimal)
-            && to != from
+            && (to.scale != from.scale || to.precision < from.precision)
         {
             let problem = format!(
-                "The reader type decimal({},{}) differs in precision or scale from the writer type decimal({},{})",
+                "The reader type decimal({},{}) has another scale or a lower precision than the writer type decimal({},{})",
                 to.precision, to.scale, from.precision, from.scale
             );
             self.report("TYPE_MISMATCH", "", problem);

@@ -2,25 +2,39 @@
 //!
 //! Existing registries hold violations of both, because older Java parsers checked neither namespaces nor defaults.
 
+use std::collections::HashSet;
+
 use super::{
     AvroSchema,
     defaults::{DefaultChecker, Rules},
     excerpt,
-    types::{Enum, Kind, Record, TypeId},
+    types::{Enum, Kind, Record, Type, TypeId},
 };
 use crate::error::InvalidSchema;
 
-pub(super) fn check(schema: &AvroSchema) -> Result<(), InvalidSchema> {
-    for (_, current) in schema.types.iter().skip_while(|(id, _)| *id < schema.first_own) {
-        let Some(name) = current.name() else { continue };
-        let result = name.to_string().split('.').try_for_each(check_name).and_then(|()| match &current.kind {
-            Kind::Record(record) => record.fields.items.iter().try_for_each(|field| check_name(&field.name)),
-            Kind::Enum(enumeration) => check_enum(enumeration),
-            _ => Ok(()),
-        });
-        result.map_err(|error| InvalidSchema(format!("{}: {error}", current.describe())))?;
+/// Accepts the violations that `previous` has too.
+pub(super) fn check(schema: &AvroSchema, previous: Option<&AvroSchema>) -> Result<(), InvalidSchema> {
+    let known: HashSet<String> = previous.into_iter().flat_map(violations).map(|(_, error)| error.0).collect();
+    match violations(schema).find(|(_, error)| !known.contains(&error.0)) {
+        Some((owner, error)) => Err(InvalidSchema(format!("{}: {error}", owner.describe()))),
+        None => Ok(()),
     }
-    Ok(())
+}
+
+fn violations(schema: &AvroSchema) -> impl Iterator<Item = (&Type, InvalidSchema)> {
+    schema.types.iter().skip_while(|(id, _)| *id < schema.first_own).flat_map(|(_, current)| {
+        let name = current.name().map(ToString::to_string);
+        let mut results: Vec<_> = name.iter().flat_map(|name| name.split('.')).map(check_name).collect();
+        match &current.kind {
+            Kind::Record(record) => results.extend(record.fields.items.iter().map(|field| check_name(&field.name))),
+            Kind::Enum(enumeration) => {
+                results.extend(enumeration.symbols.items.iter().map(|symbol| check_name(symbol)));
+                results.push(check_enum_default(enumeration));
+            }
+            _ => {}
+        }
+        results.into_iter().filter_map(move |result| Some((current, result.err()?)))
+    })
 }
 
 pub(super) fn check_defaults(schema: &AvroSchema) -> Result<(), InvalidSchema> {
@@ -55,8 +69,7 @@ fn check_record(
     Ok(())
 }
 
-fn check_enum(enumeration: &Enum) -> Result<(), InvalidSchema> {
-    enumeration.symbols.items.iter().try_for_each(|symbol| check_name(symbol))?;
+fn check_enum_default(enumeration: &Enum) -> Result<(), InvalidSchema> {
     match &enumeration.default {
         Some(default) if !enumeration.has_usable_default() => {
             Err(InvalidSchema(format!("invalid default: {:?} is not one of the symbols", excerpt(default))))

@@ -1,8 +1,8 @@
 //! Decides whether every value that is valid under the writer schema is valid under the reader schema.
 //!
 //! The check tries to prove that the writer implies each keyword of the reader, and reports the keywords for which it
-//! finds no proof. It can therefore reject a harmless change, but it accepts no harmful one. The one assumption is that
-//! the reader fills in the [defaults] of missing required properties.
+//! finds no proof. It can therefore reject a harmless change, but it accepts no harmful one. There are two assumptions:
+//! the reader fills in the [defaults] of missing required properties, and it tells the [record_types] of a `oneOf` apart.
 
 mod arrays;
 mod case;
@@ -14,6 +14,7 @@ mod equality;
 mod evaluation;
 mod finding;
 mod objects;
+mod record_types;
 mod scalars;
 mod subschema;
 mod unevaluated;
@@ -58,6 +59,8 @@ pub(super) fn check(reader: &JsonSchema, writer: &JsonSchema, budget: &mut Budge
 enum Defaults {
     Filled,
     Ignored,
+    /// Neither assumption applies, because the result may be negated.
+    Exact,
 }
 
 /// The claim that `reader` accepts every value of `case`.
@@ -113,7 +116,7 @@ impl<'a> Checker<'a, '_> {
 
     /// Whether `reader` accepts every value of `case` as it is.
     fn includes(&mut self, reader: Subschema<'a>, case: &Case<'a>) -> Result<bool> {
-        Ok(self.check(reader, case, Defaults::Ignored)?.is_empty())
+        Ok(self.check(reader, case, Defaults::Exact)?.is_empty())
     }
 
     fn decide(&mut self, goal: Goal<'a>) -> Result<Findings<'a>> {
@@ -161,7 +164,8 @@ impl<'a> Checker<'a, '_> {
         if !case.types.intersects(reader.node().types) && reader.unions().next().is_none() {
             return Ok(scalars::check_types(*reader, reader.node().types, case));
         }
-        let defaults = if defaults::can_fill(*reader) { goal.defaults } else { Defaults::Ignored };
+        let cannot_fill = goal.defaults == Defaults::Filled && !defaults::can_fill(*reader);
+        let defaults = if cannot_fill { Defaults::Ignored } else { goal.defaults };
         let goal = Goal { defaults, ..goal.clone() };
         let mut findings = Findings::default();
         for keyword in reader.keywords() {

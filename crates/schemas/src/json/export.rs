@@ -134,7 +134,7 @@ impl Exporter<'_> {
 
     fn properties(&self, properties: &Properties) -> Value {
         // The meter interrupts a validation that needs one of the other patterns.
-        let is_supported = |source: &str| self.patterns.get(source).is_some_and(|found| found.is_single_expression());
+        let is_supported = |source: &str| self.patterns.get(source).is_some();
         let patterns: BTreeMap<_, _> = properties.patterns.iter().filter(|(source, _)| is_supported(source)).collect();
         let named = (!properties.named.is_empty()).then(|| ("properties", self.map(&properties.named)));
         let patterns = (!patterns.is_empty()).then(|| ("patternProperties", self.map(patterns)));

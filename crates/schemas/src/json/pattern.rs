@@ -1,14 +1,22 @@
-//! Regular expressions, which match in linear time and compile within a budget.
+//! Regular expressions, which compile and match within a budget.
 //!
-//! Lookaheads directly after a leading `^` become separate expressions. Any other lookaround and backreferences need
-//! backtracking and are unsupported: a result that depends on such a pattern is unknown.
+//! A pattern matches in linear time unless it has a lookaround or a backreference. Those need a backtracking engine,
+//! which does not report its work, so it runs with growing limits and each attempt is charged in full.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, OnceLock},
+};
 
-use jsonschema::{PatternOptions, Regex};
+use jsonschema::{FancyRegex, PatternOptions, Regex, Validator, error::ValidationErrorKind};
 use serde_json::{Value, json};
 
-use super::{excerpt, graph::Graph, keyword::Keyword};
+use super::{
+    excerpt,
+    graph::Graph,
+    keyword::Keyword,
+    meter::{self, Interruption},
+};
 use crate::error::InvalidSchema;
 
 const MAX_PATTERN_BYTES: usize = 4_096;
@@ -23,10 +31,17 @@ const COMPILE_BUDGET: usize = 32 << 20;
 /// The cache that an expression may fill while it matches, in bytes.
 const MATCH_CACHE_BYTES: usize = 256 << 10;
 
+/// The limits on backtracking steps, in the order in which they are tried.
+const BACKTRACK_LIMITS: [usize; 5] = [1 << 7, 1 << 10, 1 << 13, 1 << 16, MAX_BACKTRACKS];
+pub(super) const MAX_BACKTRACKS: usize = 1 << 19;
+
+/// Each backtracking step can scan the whole text. This many bytes of a scan count as one step of a validation.
+const SCANNED_BYTES_PER_STEP: usize = 64;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Failure {
     Syntax,
-    /// It needs backtracking, or has the syntax of another dialect.
+    /// It has the syntax of another dialect.
     Unsupported,
     TooLarge,
 }
@@ -40,8 +55,11 @@ pub(super) struct Patterns {
 
 #[derive(Debug)]
 pub(super) struct Pattern {
-    /// Each expression and the result that it must have.
-    parts: Vec<(jsonschema::Validator, bool)>,
+    source: String,
+    /// `None` if the pattern needs backtracking.
+    linear: Option<Validator>,
+    /// One expression for each of [`BACKTRACK_LIMITS`], compiled on first use.
+    backtracking: [OnceLock<Option<Validator>>; BACKTRACK_LIMITS.len()],
     /// An estimate of the number of automaton states.
     states: usize,
 }
@@ -80,10 +98,13 @@ impl Patterns {
         if source.len() > MAX_PATTERN_BYTES {
             return Err(Failure::TooLarge);
         }
-        let parts = split_lookaheads(source).unwrap_or_else(|| vec![(source.to_owned(), true)]);
-        let parts = parts.iter().map(|(part, expected)| Ok((self.compile_part(part)?, *expected)));
-        match parts.collect() {
-            Ok(parts) => Ok(Pattern { parts, states: estimate_states(source) }),
+        match self.compile_expression(source) {
+            Ok(expression) => Ok(Pattern {
+                source: source.to_owned(),
+                linear: (!needs_backtracking(source)).then_some(expression),
+                backtracking: Default::default(),
+                states: estimate_states(source),
+            }),
             Err(_) if self.cost > COMPILE_BUDGET => Err(Failure::TooLarge),
             Err(_) if !is_balanced(source) => Err(Failure::Syntax),
             Err(_) if needs_backtracking(source) || !has_valid_syntax(source) => Err(Failure::Unsupported),
@@ -91,7 +112,7 @@ impl Patterns {
         }
     }
 
-    fn compile_part(&mut self, source: &str) -> Result<jsonschema::Validator, Failure> {
+    fn compile_expression(&mut self, source: &str) -> Result<Validator, Failure> {
         // Translation parses the text again for some escapes, and case folding visits every character of a class.
         let folds_case = source
             .split("(?")
@@ -99,15 +120,19 @@ impl Patterns {
             .any(|rest| rest.chars().take_while(|c| c.is_ascii_alphabetic() || *c == '-').any(|flag| flag == 'i'));
         let classes = source.matches(['[', '\\']).count();
         let parsing = source.len() * (32 + 4 * classes) + if folds_case { classes << 19 } else { 0 };
-        let limits = if needs_backtracking(source) { &SIZE_LIMITS[..1] } else { &SIZE_LIMITS };
-        for limit in limits {
-            self.cost = self.cost.saturating_add(parsing + limit);
+        // The backtracking engine applies the size limit to each part between two lookarounds.
+        let parts = 1 + 2 * backtracking_constructs(source).count();
+        for limit in SIZE_LIMITS {
+            self.cost = self.cost.saturating_add(parsing + limit * parts);
             if self.cost > COMPILE_BUDGET {
                 break;
             }
-            let options = jsonschema::options().offline().with_pattern_options(engine(*limit));
-            if let Ok(validator) = options.build(&json!({ "pattern": source })) {
-                return Ok(validator);
+            let expression = match parts {
+                1 => build(source, engine(limit)),
+                _ => build(source, backtracking_engine(limit, 1)),
+            };
+            if let Some(expression) = expression {
+                return Ok(expression);
             }
         }
         Err(Failure::TooLarge)
@@ -115,24 +140,59 @@ impl Patterns {
 }
 
 impl Pattern {
-    /// Any value other than a string matches.
-    pub(super) fn matches(&self, value: &Value) -> bool {
-        !value.is_string() || self.parts.iter().all(|(part, expected)| part.is_valid(value) == *expected)
+    /// Whether the pattern matches a string. `None` if the [meter] interrupts the match.
+    pub(super) fn matches(&self, value: &Value) -> Option<bool> {
+        match &self.linear {
+            Some(linear) => {
+                meter::spend(|| Ok(self.cost(value.as_str().unwrap_or_default()))).then(|| linear.is_valid(value))
+            }
+            None => self.matches_by_backtracking(value),
+        }
     }
 
-    /// Whether the library can use the pattern in `patternProperties`.
-    pub(super) fn is_single_expression(&self) -> bool {
-        self.parts.len() == 1
+    /// The same with the backtracking engine, which accepts every pattern.
+    pub(super) fn matches_by_backtracking(&self, value: &Value) -> Option<bool> {
+        let text = value.as_str().unwrap_or_default();
+        for (limit, expression) in BACKTRACK_LIMITS.into_iter().zip(&self.backtracking) {
+            let steps = limit.saturating_mul(1 + text.len() / SCANNED_BYTES_PER_STEP).saturating_add(self.cost(text));
+            let compile = || build(&self.source, backtracking_engine(MAX_COMPILED_BYTES, limit));
+            let Some(expression) = expression.get_or_init(compile) else {
+                meter::spend(|| Err(Interruption::UnsupportedPattern));
+                return None;
+            };
+            if !meter::spend(|| Ok(steps)) {
+                return None;
+            }
+            match expression.validate(value) {
+                Ok(()) => return Some(true),
+                Err(error) if matches!(error.kind(), ValidationErrorKind::Pattern { .. }) => return Some(false),
+                Err(_) => {}
+            }
+        }
+        meter::spend(|| Err(Interruption::OutOfSteps));
+        None
     }
 
-    /// The steps that matching takes if every state is active at every byte.
+    pub(super) fn needs_backtracking(&self) -> bool {
+        self.linear.is_none()
+    }
+
+    /// The steps that a linear match takes if every state is active at every byte.
     pub(super) fn cost(&self, text: &str) -> usize {
-        self.parts.len() + text.len().saturating_mul(self.states) / 8
+        1 + text.len().saturating_mul(self.states) / 8
     }
+}
+
+fn build<E>(source: &str, engine: PatternOptions<E>) -> Option<Validator> {
+    jsonschema::options().offline().with_pattern_options(engine).build(&json!({ "pattern": source })).ok()
 }
 
 pub(super) fn engine(size_limit: usize) -> PatternOptions<Regex> {
     PatternOptions::regex().size_limit(size_limit).dfa_size_limit(MATCH_CACHE_BYTES)
+}
+
+pub(super) fn backtracking_engine(size_limit: usize, backtracks: usize) -> PatternOptions<FancyRegex> {
+    PatternOptions::fancy_regex().backtrack_limit(backtracks).size_limit(size_limit).dfa_size_limit(MATCH_CACHE_BYTES)
 }
 
 /// Whether no text matches both patterns, judging by the literal text at their start.
@@ -159,35 +219,15 @@ fn has_valid_syntax(source: &str) -> bool {
 }
 
 fn needs_backtracking(source: &str) -> bool {
-    tokens(source).any(|(start, token)| match token {
+    backtracking_constructs(source).next().is_some()
+}
+
+/// The lookarounds and backreferences.
+fn backtracking_constructs(source: &str) -> impl Iterator<Item = (usize, u8)> {
+    tokens(source).filter(|&(start, token)| match token {
         b'(' => ["(?=", "(?!", "(?<=", "(?<!"].iter().any(|opening| source[start..].starts_with(opening)),
         b'\\' => matches!(source.as_bytes().get(start + 1), Some(b'1'..=b'9' | b'k')),
         _ => false,
-    })
-}
-
-/// Splits `^(?=a)(?!b)c` into `^(?:a)`, `^(?:b)` and `^c`, each with the result that it must have.
-fn split_lookaheads(source: &str) -> Option<Vec<(String, bool)>> {
-    let mut rest = source.strip_prefix('^')?;
-    let mut parts = Vec::new();
-    while let Some(body) = rest.strip_prefix("(?=").or_else(|| rest.strip_prefix("(?!")) {
-        let end = find_outside_groups(body, b')')?;
-        parts.push((format!("^(?:{})", &body[..end]), rest.starts_with("(?=")));
-        rest = &body[end + 1..];
-    }
-    if rest.starts_with(['*', '+', '?', '{']) || find_outside_groups(rest, b'|').is_some() {
-        return None;
-    }
-    parts.push((format!("^{rest}"), true));
-    Some(parts)
-}
-
-fn find_outside_groups(source: &str, wanted: u8) -> Option<usize> {
-    let mut depth = 0;
-    tokens(source).find_map(|(start, token)| {
-        let is_found = depth == 0 && token == wanted;
-        depth += i32::from(token == b'(') - i32::from(token == b')');
-        is_found.then_some(start)
     })
 }
 

@@ -13,7 +13,7 @@ use super::{
     graph::{Graph, Node, NodeId},
     keyword::Keyword,
     meter::{self, Interruption},
-    pattern::{self, Pattern, Patterns},
+    pattern::{self, MAX_BACKTRACKS, MAX_COMPILED_BYTES, Pattern, Patterns},
     values::{self, Values, text_size},
 };
 use crate::error::{InvalidPayload, InvalidSchema};
@@ -22,7 +22,7 @@ use crate::error::{InvalidPayload, InvalidSchema};
 const MAX_SUBSCHEMAS: usize = 5_000;
 
 /// The steps that any payload may take. A step visits one subschema, item or property.
-const BASE_STEPS: usize = 10_000_000;
+pub(super) const BASE_STEPS: usize = 10_000_000;
 
 /// The additional steps for each byte of the payload.
 const STEPS_PER_BYTE: usize = 8;
@@ -43,10 +43,21 @@ impl Validator {
                 "records cannot be validated against a schema with more than {MAX_SUBSCHEMAS} subschemas"
             )));
         }
-        let options = jsonschema::options()
-            .offline()
-            .with_draft(jsonschema::Draft::Draft202012)
-            .with_pattern_options(pattern::engine(pattern::MAX_COMPILED_BYTES));
+        let costs: Vec<Arc<Cost>> = graph.nodes.iter().map(|node| Arc::new(Cost::of(node, patterns))).collect();
+        // The library matches property names itself, with one engine for all patterns.
+        let mut name_patterns = costs.iter().flat_map(|cost| cost.name_patterns.iter().flatten());
+        let backtracks = name_patterns.any(|pattern| pattern.needs_backtracking());
+        let options = jsonschema::options().offline().with_draft(jsonschema::Draft::Draft202012);
+        let options = if backtracks {
+            options.with_pattern_options(pattern::backtracking_engine(MAX_COMPILED_BYTES, MAX_BACKTRACKS))
+        } else {
+            options.with_pattern_options(pattern::engine(MAX_COMPILED_BYTES))
+        };
+        let options = options.with_keyword(export::METER, move |_, index, _| {
+            let cost = index.as_u64().and_then(|index| costs.get(index as usize)).cloned();
+            let cost = cost.ok_or_else(|| ValidationError::schema("unknown subschema"))?;
+            Ok(custom(move |value| meter::spend(|| cost.steps(value)) && (!backtracks || cost.can_match_names(value))))
+        });
         let validator = with_custom_keywords(options, graph, patterns).build(&export::export(graph, patterns));
         validator.map(Self).map_err(|error| {
             InvalidSchema(format!("the schema cannot be compiled: {}", excerpt(&error.masked().to_string())))
@@ -63,7 +74,7 @@ impl Validator {
                 format!("validation takes more than {steps} steps; simplify the schema or send smaller records")
             }
             Err(Interruption::UnsupportedPattern) => "the value cannot be validated, because a pattern in the schema \
-                is invalid, is too large, or uses a lookaround or a backreference"
+                is too large or does not have the syntax of ECMAScript"
                 .to_owned(),
         };
         Err(InvalidPayload(message))
@@ -104,7 +115,6 @@ fn with_custom_keywords<'a>(
     graph: &Graph,
     patterns: &Patterns,
 ) -> ValidationOptions<'a> {
-    let costs: Vec<Arc<Cost>> = graph.nodes.iter().map(|node| Arc::new(Cost::of(node, patterns))).collect();
     let sources = graph.nodes.iter().flat_map(|node| &node.keywords).flat_map(Keyword::patterns);
     let compiled: HashMap<String, Arc<Pattern>> =
         sources.filter_map(|source| Some((source.clone(), Arc::clone(patterns.get(source)?)))).collect();
@@ -112,17 +122,10 @@ fn with_custom_keywords<'a>(
         options = options.with_keyword(name, |_, _, _| Ok(custom(|_| false)));
     }
     options
-        .with_keyword(export::METER, move |_, index, _| {
-            let cost = index.as_u64().and_then(|index| costs.get(index as usize)).cloned();
-            let cost = cost.ok_or_else(|| ValidationError::schema("unknown subschema"))?;
-            Ok(custom(move |value| meter::spend(|| cost.steps(value))))
-        })
         .with_keyword(export::PATTERN, move |_, source, _| {
             let pattern = source.as_str().and_then(|source| compiled.get(source)).cloned();
             Ok(custom(move |value| match (value, &pattern) {
-                (Value::String(text), Some(pattern)) => {
-                    meter::spend(|| Ok(pattern.cost(text))) && pattern.matches(value)
-                }
+                (Value::String(_), Some(pattern)) => pattern.matches(value) == Some(true),
                 (Value::String(_), None) => meter::spend(|| Err(Interruption::UnsupportedPattern)),
                 _ => true,
             }))
@@ -178,11 +181,18 @@ impl Cost {
                 _ => keyword.size(),
             };
             if let Keyword::Properties(properties) = keyword {
-                let compiled = |source: &String| patterns.get(source).filter(|found| found.is_single_expression());
-                cost.name_patterns = properties.patterns.keys().map(|source| compiled(source).cloned()).collect();
+                cost.name_patterns = properties.patterns.keys().map(|source| patterns.get(source).cloned()).collect();
             }
         }
         cost
+    }
+
+    /// Makes the matches that the library will repeat by backtracking, to spend their steps.
+    fn can_match_names(&self, value: &Value) -> bool {
+        self.name_patterns.iter().flatten().all(|pattern| {
+            let mut names = value.as_object().into_iter().flat_map(|members| members.keys());
+            names.all(|name| pattern.matches_by_backtracking(&name.as_str().into()).is_some())
+        })
     }
 
     fn steps(&self, value: &Value) -> Result<usize, Interruption> {

@@ -15,6 +15,8 @@ pub(super) fn read(name: &str) -> Option<Result<Source, InvalidSchema>> {
     let stem = name.strip_suffix(".proto")?;
     let (package, body) = match stem.strip_prefix("google/type/") {
         Some(stem) => ("google.type", google_type(stem)?),
+        // The features of one language do not affect the encoding, so they need no definition.
+        None if stem.starts_with("google/protobuf/") && stem.ends_with("_features") => ("pb", ""),
         None => confluent(stem)?,
     };
     Some(Source::from_text(&format!("syntax = \"proto3\"; package {package}; {body}"), allowance))

@@ -34,6 +34,8 @@ pub(super) struct File {
     /// Empty for proto2.
     #[prost(string, tag = "12")]
     pub syntax: String,
+    #[prost(int32, optional, tag = "14")]
+    pub edition: Option<i32>,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -59,6 +61,8 @@ pub(super) struct Message {
     pub reserved_ranges: Vec<Range>,
     #[prost(string, repeated, tag = "10")]
     pub reserved_names: Vec<String>,
+    #[prost(int32, optional, tag = "11")]
+    pub visibility: Option<i32>,
 }
 
 /// The end is exclusive in a message and inclusive in an enum. Only extension ranges have options.
@@ -119,6 +123,8 @@ pub(super) struct Enum {
     pub reserved_ranges: Vec<Range>,
     #[prost(string, repeated, tag = "5")]
     pub reserved_names: Vec<String>,
+    #[prost(int32, optional, tag = "6")]
+    pub visibility: Option<i32>,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]

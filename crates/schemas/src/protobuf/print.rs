@@ -13,7 +13,7 @@ use super::{
     descriptor::{
         Enum, Field, File, Label, MAX_FIELD_NUMBER, Message, Options, Range, Scope, Service, Type, type_keyword,
     },
-    literal, maps,
+    editions, literal, maps,
     options::{self, Value},
 };
 use crate::error::InvalidSchema;
@@ -22,7 +22,7 @@ type Printed = Result<(), InvalidSchema>;
 
 /// Prints only the options that are in their written form.
 pub(super) fn print(file: &File) -> Result<String, InvalidSchema> {
-    let mut printer = Printer { output: Output::default(), is_proto3: file.is_proto3() };
+    let mut printer = Printer { output: Output::default(), is_proto3: file.is_proto3(), edition: editions::name(file) };
     printer.file(file)?;
     Ok(printer.output.finish())
 }
@@ -30,11 +30,15 @@ pub(super) fn print(file: &File) -> Result<String, InvalidSchema> {
 struct Printer {
     output: Output,
     is_proto3: bool,
+    edition: Option<&'static str>,
 }
 
 impl Printer {
     fn file(&mut self, file: &File) -> Printed {
-        self.output.line(if self.is_proto3 { "syntax = \"proto3\";" } else { "syntax = \"proto2\";" });
+        match self.edition {
+            Some(edition) => self.output.line(&format!("edition = \"{edition}\";")),
+            None => self.output.line(if self.is_proto3 { "syntax = \"proto3\";" } else { "syntax = \"proto2\";" }),
+        }
         if !file.package.is_empty() {
             self.output.line(&format!("package {};", file.package));
         }
@@ -51,7 +55,7 @@ impl Printer {
         let (public, other): (Vec<_>, Vec<_>) =
             (0..).zip(&file.imports).partition(|(index, _)| file.public_imports.contains(index));
         for (index, path) in other {
-            let modifier = if file.weak_imports.contains(&index) { "weak " } else { "" };
+            let modifier = if file.weak_imports.contains(&index) { editions::weak_modifier(file) } else { "" };
             self.output.line(&format!("import {modifier}{};", literal::quote(path.as_bytes())));
         }
         for (_, path) in public {
@@ -75,7 +79,8 @@ impl Printer {
                 }
                 Item::ExtensionRange(range) => self.extension_range(range)?,
                 Item::Message(message) => {
-                    self.output.write(&format!("message {}", message.name));
+                    let visibility = editions::visibility_prefix(message.visibility);
+                    self.output.write(&format!("{visibility}message {}", message.name));
                     self.message_body(&scope.name, message)?;
                 }
                 Item::Enum(definition) => self.enumeration(definition)?,
@@ -111,7 +116,9 @@ impl Printer {
     }
 
     fn reserved(&mut self, ranges: impl Iterator<Item = String>, names: &[String]) {
-        let names = names.iter().map(|name| literal::quote(name.as_bytes())).collect();
+        let is_bare = self.edition.is_some() && names.iter().all(|name| editions::is_identifier(name));
+        let names =
+            names.iter().map(|name| if is_bare { name.clone() } else { literal::quote(name.as_bytes()) }).collect();
         for list in [ranges.collect::<Vec<_>>(), names].into_iter().filter(|list| !list.is_empty()) {
             self.output.line(&format!("reserved {};", list.join(", ")));
         }
@@ -151,13 +158,13 @@ impl Printer {
             Label::Repeated => "repeated ",
             Label::Required => "required ",
             Label::Optional if field.proto3_optional => "optional ",
-            Label::Optional if self.is_proto3 || field.oneof_index.is_some() => "",
+            Label::Optional if self.is_proto3 || self.edition.is_some() || field.oneof_index.is_some() => "",
             Label::Optional => "optional ",
         }
     }
 
     fn enumeration(&mut self, definition: &Enum) -> Printed {
-        self.output.write(&format!("enum {}", definition.name));
+        self.output.write(&format!("{}enum {}", editions::visibility_prefix(definition.visibility), definition.name));
         self.body(|printer| {
             let ranges = definition.reserved_ranges.iter().map(|range| number_range(range.start, range.end, i32::MAX));
             printer.reserved(ranges, &definition.reserved_names);

@@ -1,6 +1,9 @@
 //! A pass over .proto text that enforces the size limits before the parser runs.
 
-use super::limits::{Allowance, MAX_NAME_BYTES};
+use super::{
+    editions::Rewriter,
+    limits::{Allowance, MAX_NAME_BYTES},
+};
 use crate::{error::InvalidSchema, limits::MAX_NESTING};
 
 /// protox rejects a reserved name that starts with an underscore, so every reserved name gets this prefix for parsing.
@@ -9,11 +12,11 @@ pub(super) const RESERVED_NAME_PREFIX: char = 'R';
 /// protox rewrites a number such as `1e308` without its exponent.
 const EXPANDED_FLOAT_BYTES: usize = 330;
 
-/// Checks the limits and returns the text for the parser. Spaces replace the comments, because protox rejects `/*`
-/// inside a block comment.
-pub(super) fn prepare(text: &str, allowance: &mut Allowance) -> Result<String, InvalidSchema> {
+/// Checks the limits and returns the text for the parser, with the file's edition. Spaces replace the comments, because
+/// protox rejects `/*` inside a block comment.
+pub(super) fn prepare(text: &str, allowance: &mut Allowance) -> Result<(String, Option<i32>), InvalidSchema> {
     let mut output = String::with_capacity(text.len());
-    let mut state = State::default();
+    let (mut state, mut rewriter) = (State::default(), Rewriter::default());
     let mut rest = text;
     while !rest.is_empty() {
         let at = |problem: &str| error_at(&text[..text.len() - rest.len()], problem);
@@ -21,6 +24,8 @@ pub(super) fn prepare(text: &str, allowance: &mut Allowance) -> Result<String, I
         let (piece, remainder) = rest.split_at(length);
         if !is_token {
             output.extend(piece.chars().map(|character| if character == '\n' { '\n' } else { ' ' }));
+        } else if let Some(text) = rewriter.rewrite(state.previous, piece, || next_token(remainder)).map_err(at)? {
+            output.push_str(&text);
         } else if state.is_reserved_name(piece) {
             output.push_str(&piece[..1]);
             output.push(RESERVED_NAME_PREFIX);
@@ -37,7 +42,18 @@ pub(super) fn prepare(text: &str, allowance: &mut Allowance) -> Result<String, I
         }
         rest = remainder;
     }
-    Ok(output)
+    Ok((output, rewriter.edition))
+}
+
+/// Empty at the end of the text and at an error.
+fn next_token(mut text: &str) -> &str {
+    while let Ok((is_token, length)) = next_piece(text) {
+        if is_token {
+            return &text[..length];
+        }
+        text = &text[length..];
+    }
+    ""
 }
 
 fn error_at(preceding: &str, problem: &str) -> InvalidSchema {
@@ -104,9 +120,6 @@ impl<'a> State<'a> {
 
     /// Returns the number of tokens and bytes that `token` costs.
     fn advance(&mut self, token: &'a str) -> Result<(usize, usize), String> {
-        if self.previous.is_empty() && token == "edition" {
-            return Err(super::source::EDITIONS_UNSUPPORTED.to_owned());
-        }
         self.check_name_length(token)?;
         self.in_reserved_names = self.is_reserved_name(token) || (self.in_reserved_names && token == ",");
         let copies = self.count_copies(token);

@@ -11,6 +11,7 @@ use prost_types::{FileDescriptorProto, source_code_info::Location};
 
 use super::{
     descriptor::File,
+    editions,
     limits::Allowance,
     scan::{self, RESERVED_NAME_PREFIX},
     structure,
@@ -20,8 +21,6 @@ use crate::{
     error::{InvalidSchema, abbreviate},
     limits::MAX_NESTING,
 };
-
-pub(super) const EDITIONS_UNSUPPORTED: &str = "Protobuf editions are unsupported; use proto2 or proto3 syntax";
 
 const BASE64: GeneralPurpose = GeneralPurpose::new(
     &alphabet::STANDARD,
@@ -52,11 +51,14 @@ impl Source {
         if text.trim().is_empty() {
             return Err(InvalidSchema("the schema is empty".to_owned()));
         }
-        let text = scan::prepare(text, allowance)?;
+        let (text, edition) = scan::prepare(text, allowance)?;
         let mut parsed: FileDescriptorProto = protox::file::File::from_source("", &text).map_err(syntax_error)?.into();
         let locations = parsed.source_code_info.take().unwrap_or_default().location;
         let mut source = Self { locations, ..Self::from_descriptor(&parsed.encode_to_vec(), allowance)? };
         restore_reserved_names(&mut source.file);
+        if let Some(edition) = edition {
+            editions::restore(&mut source.file, edition);
+        }
         Ok(source)
     }
 

@@ -4,27 +4,30 @@ use std::collections::HashSet;
 
 use super::{
     descriptor::{Enum, File, Range, qualify},
+    features::Features,
     normalize::merge_ranges,
     options,
 };
 use crate::error::InvalidSchema;
 
 pub(super) fn check(file: &File) -> Result<(), InvalidSchema> {
+    let features = Features::of(file);
     for scope in file.scopes() {
         if let Some(message) = scope.message {
             let fields = message.fields.iter().map(|field| (field.name.as_str(), field.number));
             check_reserved(&scope.name, fields, &message.reserved_names, &message.reserved_ranges, false)?;
         }
         for definition in scope.enums {
-            check_enum(&qualify(&scope.name, &definition.name), definition, file.is_proto3())?;
+            let is_open = features.as_ref().map_or(file.is_proto3(), |features| features.is_open(definition));
+            check_enum(&qualify(&scope.name, &definition.name), definition, is_open)?;
         }
     }
     Ok(())
 }
 
-fn check_enum(name: &str, definition: &Enum, is_proto3: bool) -> Result<(), InvalidSchema> {
-    if is_proto3 && definition.values.first().is_some_and(|value| value.number != 0) {
-        return Err(InvalidSchema(format!("the first value of enum '{name}' must be 0 in proto3")));
+fn check_enum(name: &str, definition: &Enum, is_open: bool) -> Result<(), InvalidSchema> {
+    if is_open && definition.values.first().is_some_and(|value| value.number != 0) {
+        return Err(InvalidSchema(format!("the first value of enum '{name}' must be 0, unless the enum is closed")));
     }
     let mut numbers = HashSet::new();
     if let Some(alias) = definition.values.iter().find(|value| !numbers.insert(value.number))

@@ -4,9 +4,10 @@ use std::collections::HashSet;
 
 use super::{
     descriptor::{Enum, Field, File, Label, Message, Scope, Type, qualify},
+    editions,
     limits::{Allowance, MAX_EXTENSION_RANGES, MAX_IMPORTS, MAX_NAME_BYTES, MAX_NAME_PARTS},
     maps,
-    source::{EDITIONS_UNSUPPORTED, shorten},
+    source::shorten,
     types::Types,
 };
 use crate::error::InvalidSchema;
@@ -15,7 +16,8 @@ use crate::error::InvalidSchema;
 pub(super) fn check(file: &File, allowance: &mut Allowance) -> Result<(), InvalidSchema> {
     match file.syntax.as_str() {
         "" | "proto2" | "proto3" => {}
-        "editions" => return Err(InvalidSchema(EDITIONS_UNSUPPORTED.to_owned())),
+        editions::SYNTAX if editions::name(file).is_some() => {}
+        editions::SYNTAX => return Err(InvalidSchema(editions::UNKNOWN.to_owned())),
         other => return Err(InvalidSchema(format!("unknown syntax '{}'", shorten(other)))),
     }
     if file.imports.len() > MAX_IMPORTS {
@@ -44,9 +46,7 @@ impl Names<'_> {
     /// Returns the full name.
     fn define(&mut self, scope: &str, name: &str) -> Result<String, InvalidSchema> {
         self.0.spend_definition()?;
-        let is_identifier = name.starts_with(|first: char| !first.is_ascii_digit())
-            && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
-        if !is_identifier {
+        if !editions::is_identifier(name) {
             return Err(InvalidSchema(format!("'{}' is not a valid name", shorten(name))));
         }
         let full_name = qualify(scope, name);

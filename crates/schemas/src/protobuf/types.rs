@@ -7,6 +7,7 @@ use prost_types::FieldOptions;
 
 use super::{
     descriptor::{self, File, Label, Scope, Type, camel_case, qualify},
+    features::{FIELD_PRESENCE, Features, MESSAGE_ENCODING, REPEATED_FIELD_ENCODING},
     maps, options, well_known, wire,
 };
 
@@ -66,24 +67,35 @@ pub(super) struct Enum {
 struct Ids {
     messages: HashMap<String, usize>,
     enums: HashMap<String, usize>,
+    /// By message ID.
+    is_map_entry: Vec<bool>,
+}
+
+/// The file that declares a message or a field.
+struct Origin<'a> {
+    file: &'a File,
+    features: Option<Features>,
 }
 
 impl Types {
     /// All type names in the files must be resolved.
     pub(super) fn new(imports: &[File], own: &File) -> Self {
-        let files = || imports.iter().chain([own]);
-        let scopes: Vec<_> = files().flat_map(|file| file.scopes().into_iter().map(move |s| (file, s))).collect();
+        let files = imports.iter().chain([own]).map(|file| Origin { file, features: Features::of(file) });
+        let files: Vec<_> = files.collect();
+        let scopes: Vec<_> =
+            files.iter().flat_map(|own| own.file.scopes().into_iter().map(move |s| (own, s))).collect();
         let definitions = || scopes.iter().filter(|(_, scope)| scope.message.is_some());
         let enums = || scopes.iter().flat_map(|(_, scope)| scope.enums.iter().map(move |e| (&scope.name, e)));
         let ids = Ids {
             messages: definitions().map(|(_, scope)| scope.name.clone()).zip(0..).collect(),
             enums: enums().map(|(scope, definition)| qualify(scope, &definition.name)).zip(0..).collect(),
+            is_map_entry: definitions().map(|(_, scope)| scope.message.is_some_and(maps::is_entry)).collect(),
         };
         let mut messages: Vec<_> = definitions().map(|(file, scope)| Message::new(file, scope, &ids)).collect();
         for (file, scope) in &scopes {
             for extension in scope.extensions {
                 let name = qualify(&scope.name, &extension.name).into();
-                let field = Field::new(file, extension, &ids);
+                let field = Field::new(file, extension, false, &ids);
                 if let Some(&id) = ids.messages.get(extension.extendee.trim_start_matches('.')) {
                     let field = Field { name, is_extension: true, has_presence: true, oneof: None, ..field };
                     messages[id].fields.push(field);
@@ -165,13 +177,14 @@ impl Ids {
 }
 
 impl Message {
-    fn new(file: &File, scope: &Scope<'_>, ids: &Ids) -> Self {
+    fn new(origin: &Origin<'_>, scope: &Scope<'_>, ids: &Ids) -> Self {
+        let (file, is_map_entry) = (origin.file, scope.message.is_some_and(maps::is_entry));
         let oneofs = scope.message.iter().flat_map(|message| &message.oneofs);
         Self {
             name: scope.name.as_str().into(),
             package_length: if file.package.is_empty() { 0 } else { file.package.len() + 1 },
-            is_map_entry: scope.message.is_some_and(maps::is_entry),
-            fields: scope.fields.iter().map(|field| Field::new(file, field, ids)).collect(),
+            is_map_entry,
+            fields: scope.fields.iter().map(|field| Field::new(origin, field, is_map_entry, ids)).collect(),
             oneofs: oneofs.map(|oneof| oneof.name.as_str().into()).collect(),
             nested: ids.nested(scope),
             ..Self::default()
@@ -202,20 +215,29 @@ impl Message {
 }
 
 impl Field {
-    fn new(file: &File, field: &descriptor::Field, ids: &Ids) -> Self {
+    fn new(origin: &Origin<'_>, field: &descriptor::Field, in_map_entry: bool, ids: &Ids) -> Self {
         let table = if field.kind() == Type::Enum { &ids.enums } else { &ids.messages };
+        let target = field.type_name.strip_prefix('.').and_then(|name| table.get(name).copied());
+        let feature = |feature| origin.features.as_ref().map(|features| features.of_field(field, feature));
+        let (presence, is_proto3) = (feature(&FIELD_PRESENCE), origin.file.is_proto3());
+        let is_implicit = is_proto3 || presence == Some("IMPLICIT");
+        let is_required = presence == Some("LEGACY_REQUIRED") && field.label() == Label::Optional && !in_map_entry;
+        let is_delimited = feature(&MESSAGE_ENCODING) == Some("DELIMITED")
+            && field.kind() == Type::Message
+            && !in_map_entry
+            && target.is_some_and(|id| !ids.is_map_entry[id]);
         Self {
             name: field.name.as_str().into(),
             number: field.number.unsigned_abs(),
-            label: field.label(),
-            kind: field.kind(),
-            target: field.type_name.strip_prefix('.').and_then(|name| table.get(name).copied()),
+            label: if is_required { Label::Required } else { field.label() },
+            kind: if is_delimited { Type::Group } else { field.kind() },
+            target,
             oneof: field.declared_oneof(),
             is_extension: false,
-            has_presence: !file.is_proto3() || field.oneof_index.is_some() || field.kind() == Type::Message,
+            has_presence: !is_implicit || field.oneof_index.is_some() || field.kind() == Type::Message,
             is_packed: field.label() == Label::Repeated
                 && wire::is_numeric(field.kind())
-                && packed_option(field).unwrap_or(file.is_proto3()),
+                && packed_option(field).unwrap_or(is_proto3 || feature(&REPEATED_FIELD_ENCODING) == Some("PACKED")),
             json_name: field.json_name.as_deref().map(Box::from),
         }
     }

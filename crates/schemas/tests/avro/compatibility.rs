@@ -100,12 +100,14 @@ fn recursive_types_are_compared_once() {
 }
 
 #[test]
-fn valid_decimals_must_have_the_same_precision_and_scale() {
+fn valid_decimals_keep_their_scale_and_can_gain_precision() {
     let decimal = |precision: u32, scale: u32| {
         format!(r#"{{"type":"bytes","logicalType":"decimal","precision":{precision},"scale":{scale}}}"#)
     };
     check(&decimal(9, 2), &decimal(9, 3), &["TYPE_MISMATCH /"]);
-    check(&decimal(10, 2), &decimal(9, 2), &["TYPE_MISMATCH /"]);
+    check(&decimal(12, 2), &decimal(10, 2), &[]);
+    check(&decimal(12, 3), &decimal(10, 2), &["TYPE_MISMATCH /"]);
+    check(&decimal(10, 2), &decimal(12, 2), &["TYPE_MISMATCH /"]);
     check(&decimal(9, 0), r#"{"type":"bytes","logicalType":"decimal","precision":9}"#, &[]);
     check(&decimal(9, 2), r#""bytes""#, &[]);
     check(&decimal(9, 2), &decimal(1, 2), &[]);

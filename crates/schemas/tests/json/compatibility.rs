@@ -132,7 +132,64 @@ fn a_new_branch_of_one_of_must_not_overlap() {
     };
     let kind = "COMBINED_TYPE_SUBSCHEMAS_CHANGED";
     assert_widens(&shapes(&["dot", "line"], &["kind"]), &shapes(&["arc", "dot", "line"], &["kind"]), kind);
-    assert_breaks(&shapes(&["dot"], &[]), &shapes(&["dot", "line"], &[]), kind);
+    assert_widens(&shapes(&["dot"], &[]), &shapes(&["dot", "line"], &[]), kind);
+    assert_breaks(&shapes(&["dot"], &[]), &shapes(&["dot", "dot"], &[]), kind);
+    let (order, any) = (closed(json!({"id": {}})), json!({"type": "object"}));
+    for overlapping in [any, closed(json!({"id": {}, "note": {}})), json!({"properties": {"note": {}}})] {
+        assert_breaks(&json!({"oneOf": [order]}), &json!({"oneOf": [order, overlapping]}), kind);
+    }
+    let integer = json!({"type": "integer"});
+    assert_breaks(&json!({"oneOf": [integer]}), &json!({"oneOf": [integer, {"type": "number"}]}), kind);
+}
+
+#[test]
+fn a_tagged_union_can_gain_fields_and_event_types() {
+    // The output of Pydantic for `Annotated[Union[...], Field(discriminator="kind")]`.
+    let union = |events: &[(&str, &[&str])]| {
+        let event = |(kind, optional): &(&str, &[&str])| {
+            let mut event = closed(json!({"kind": {"const": kind, "default": kind}, "id": {"type": "integer"}}));
+            event["required"] = json!(["id"]);
+            for name in *optional {
+                event["properties"][*name] = json!({"anyOf": [{"type": "string"}, {"type": "null"}], "default": null});
+            }
+            ((*kind).to_owned(), event)
+        };
+        let branches: Value = events.iter().map(|(kind, _)| json!({"$ref": format!("#/$defs/{kind}")})).collect();
+        let event_field = json!({"oneOf": branches, "discriminator": {"propertyName": "kind"}});
+        json!({"$defs": events.iter().map(event).collect::<Value>(), "properties": {"events": {"items": event_field}}})
+    };
+    let old = union(&[("paid", &[]), ("sent", &["note"])]);
+    let kind = "COMBINED_TYPE_SUBSCHEMAS_CHANGED";
+    assert_widens(&old, &union(&[("paid", &["note"]), ("sent", &["note"])]), kind);
+    assert_widens(&old, &union(&[("lost", &[]), ("paid", &["a"]), ("sent", &["note", "b"])]), kind);
+    let mut new = old.clone();
+    new["$defs"]["sent"]["properties"]["note"]["anyOf"][0]["type"] = "integer".into();
+    assert_breaks(&old, &new, kind);
+    new = old.clone();
+    new["$defs"]["paid"]["properties"]["by"] = json!({"type": "string"});
+    new["$defs"]["paid"]["required"] = json!(["id", "by"]);
+    assert_breaks(&old, &new, kind);
+    new["$defs"]["paid"]["properties"]["by"]["default"] = "card".into();
+    assert_eq!(incompatibilities(&old, &new), []);
+}
+
+#[test]
+fn a_union_of_references_can_gain_a_type() {
+    let names = ["customer", "product", "order"];
+    for (is_closed, has_required) in [(false, true), (true, false), (true, true), (false, false)] {
+        let types = names.map(|name| {
+            let required = if has_required { json!(["id", name]) } else { json!([]) };
+            let properties = json!({"id": {"type": "string"}, name: {"type": "string"}});
+            (name, json!({"type": "object", "properties": properties, "required": required, "additionalProperties": !is_closed}))
+        });
+        let [old, new] = [2, 3].map(|count| {
+            let branches: Value = names[..count].iter().map(|name| json!({"$ref": name})).collect();
+            parse_with(&json!({"oneOf": branches}), &types[..count]).unwrap()
+        });
+        let budget = &mut schemas::limits::Budget::default();
+        assert_eq!(new.incompatibilities(&old, budget).unwrap(), [], "{types:?}");
+        assert_ne!(old.incompatibilities(&new, budget).unwrap(), [], "{types:?}");
+    }
 }
 
 #[test]

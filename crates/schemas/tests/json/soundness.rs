@@ -52,6 +52,22 @@ fn oracle(document: &Value) -> jsonschema::Validator {
     jsonschema::options().offline().build(document).unwrap()
 }
 
+/// The document with `anyOf` in place of each `oneOf`.
+fn with_any_of(document: &Value) -> Value {
+    match document {
+        Value::Array(items) => items.iter().map(with_any_of).collect(),
+        Value::Object(members) => {
+            let mut schema: Value = members.iter().map(|(name, value)| (name.clone(), with_any_of(value))).collect();
+            if let Some(branches) = schema.as_object_mut().unwrap().remove("oneOf") {
+                let all = schema["allOf"].as_array().cloned().unwrap_or_default();
+                schema["allOf"] = all.into_iter().chain([serde_json::json!({"anyOf": branches})]).collect();
+            }
+            schema
+        }
+        other => other.clone(),
+    }
+}
+
 /// Every result of adding `default` as missing properties of the objects in `value`.
 fn completions(value: &Value, default: &Value) -> Vec<Value> {
     let mut results = vec![value.clone()];
@@ -94,8 +110,13 @@ fn a_compatible_reader_accepts_the_instances_of_the_writer() {
                 continue;
             }
             for instance in instances.iter().filter(|instance| valid.count(writer.2.is_valid(instance))) {
-                let is_completed = |default| completions(instance, default).iter().any(|full| reader.2.is_valid(full));
-                let is_readable = reader.2.is_valid(instance) || generator.default.as_ref().is_some_and(is_completed);
+                // An object can match several record types of a `oneOf`, which the check assumes the reader to tell apart.
+                let is_valid = |value: &Value| {
+                    reader.2.is_valid(value)
+                        || (value.to_string().contains('{') && oracle(&with_any_of(reader.0)).is_valid(value))
+                };
+                let is_completed = |default| completions(instance, default).iter().any(is_valid);
+                let is_readable = is_valid(instance) || generator.default.as_ref().is_some_and(is_completed);
                 prop_assert!(is_readable, "writer {} reader {} instance {instance}", writer.0, reader.0);
             }
         }

@@ -87,12 +87,46 @@ fn a_payload_that_would_take_too_much_memory_is_rejected() {
 }
 
 #[test]
-fn a_value_that_needs_a_backtracking_pattern_is_rejected() {
-    for pattern in [r"^(a+)+\1$", "a(?!b)", "^(?=a)a|b"] {
-        let schema = parse(&json!({"not": {"type": "string", "pattern": pattern}, "patternProperties": {pattern: {}}}));
-        schema.check_strictly().unwrap();
-        assert!(accepts(&schema, &json!(1)));
-        assert!(rejection(&schema, &json!("c")).contains("cannot be validated"));
-        assert!(rejection(&schema, &json!({"c": 1})).contains("cannot be validated"));
+fn lookarounds_and_backreferences_work_in_every_keyword() {
+    let duration = r"^P(?:(\d+W)|(?!.*W)(?=\d|T\d)(\d+Y)?(\d+M)?(\d+D)?(T(?=\d)(\d+H)?(\d+M)?(\d+([.,]\d+)?S)?)?)$";
+    for (pattern, matching, other) in [
+        (r"^(a+)b\1$", "aabaa", "aaba"),
+        (r"^(?<quote>['x]).*\k<quote>$", "'a'", "'ax"),
+        ("a(?!b)", "ac", "ab"),
+        ("^(?=a)a|b", "b", "ca"),
+        ("^(?!x-).+", "name", "x-name"),
+        (r"(?<!\.)json$", "ajson", "a.json"),
+        (r"(?<=^[a-z]+-)\d", "ab-1", "a1-1"),
+        (r"^((?!--)\w|-(?!-))*$", &"a-".repeat(2_000), "a--b"),
+        (duration, "P1DT2H", "P1DT"),
+    ] {
+        let (value, name) = (parse(&json!({"pattern": pattern})), json!({"pattern": pattern}));
+        value.check_strictly().unwrap();
+        assert!(accepts(&value, &json!(matching)) && !accepts(&value, &json!(other)), "{pattern}");
+        let patterns = json!({pattern: {"type": "integer"}, r"^\d\b": false});
+        for schema in [
+            json!({"propertyNames": name}),
+            json!({"patternProperties": patterns, "additionalProperties": false}),
+            with_draft(DRAFT_2020, json!({"allOf": [{"patternProperties": patterns}], "unevaluatedProperties": false})),
+        ] {
+            let parsed = parse(&schema);
+            assert!(accepts(&parsed, &json!({matching: 1})), "{schema}");
+            assert!(rejection(&parsed, &json!({other: 1})).contains("the value at"), "{schema}");
+        }
     }
+}
+
+#[test]
+fn backtracking_is_limited() {
+    let (pattern, text) = (r"^(a|aa|a(?=a))+\1b", "a".repeat(100));
+    let schema = parse(&json!({"not": {"type": "string", "pattern": pattern}, "patternProperties": {pattern: {}}}));
+    assert!(rejection(&schema, &json!(text)).contains("validation takes more than"));
+    assert!(rejection(&schema, &json!({text: 1})).contains("validation takes more than"));
+}
+
+#[test]
+fn a_value_that_needs_a_pattern_of_another_dialect_is_rejected() {
+    let schema = parse(&json!({"not": {"type": "string", "pattern": r"\p{javaLowerCase}"}}));
+    assert!(accepts(&schema, &json!(1)));
+    assert!(rejection(&schema, &json!("c")).contains("cannot be validated"));
 }

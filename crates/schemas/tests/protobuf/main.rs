@@ -2,6 +2,7 @@
 #![cfg(test)]
 
 mod compatibility;
+mod editions;
 mod evolution;
 mod limits;
 mod parsing;

@@ -24,7 +24,8 @@ fn invalid_schemas_are_rejected() {
     for (text, expected) in [
         (" ", "empty"),
         ("word", "neither .proto text nor"),
-        ("// c\nedition = \"2023\";", "editions are unsupported"),
+        ("// c\nedition = \"2022\";", "line 2, column 11: unknown edition"),
+        ("edition = '2023'; message M { optional bool a = 1; }", "features.field_presence"),
         ("enum E {}", "has no values"),
         ("enum E { A = 0; A = 1; }", "twice"),
         ("enum E { A = 0; } message M { optional E e = 1 [default = B]; }", "invalid default"),
@@ -35,7 +36,7 @@ fn invalid_schemas_are_rejected() {
         assert!(error(text).contains(expected), "{text}: {}", error(text));
     }
     let edition = FileDescriptorProto { syntax: Some("editions".into()), ..FileDescriptorProto::default() };
-    assert!(error(&base64(&edition.encode_to_vec())).contains("editions are unsupported"));
+    assert!(error(&base64(&edition.encode_to_vec())).contains("unknown edition"));
 }
 
 #[test]

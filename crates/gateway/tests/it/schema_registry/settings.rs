@@ -142,3 +142,20 @@ async fn groups_and_reserved_fields_come_from_metadata() {
         assert_eq!(registry.code("POST /subjects/s/versions", &request(fields, properties)), code, "{fields:?}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_imported_subject_keeps_its_invalid_names_in_new_versions() {
+    let (_gateway, registry) = start().await;
+    let name = "shop-db.public.orders.Value";
+    assert_eq!(registry.code("POST /subjects/orders/versions", &record(name, &["a", "b"])), 42201);
+    registry.ok("PUT /mode/orders", &json!({"mode": "IMPORT"}));
+    registry.register("orders", &with(record(name, &["a", "b"]), json!({"id": 7, "version": 1})));
+    registry.ok("PUT /mode/orders", &json!({"mode": "READWRITE"}));
+    let test = registry.ok("POST /compatibility/subjects/orders/versions/latest", &record(name, &["a"]));
+    assert_eq!(test["is_compatible"], true);
+    registry.register("orders", &record(name, &["a"]));
+    registry.ok("PUT /config/orders", &json!({"compatibility": "NONE"}));
+    registry.register("orders", &record("shop-db.public.orders.Envelope", &["c"]));
+    assert_eq!(registry.get("/subjects/orders/versions"), json!([1, 2, 3]));
+    assert_eq!(registry.code("POST /subjects/orders/versions", &record(name, &["new-name"])), 42201);
+}

@@ -77,7 +77,11 @@ impl<'a> Checker<'a, '_> {
             },
         };
         for (other, branch) in union.branches().enumerate() {
-            if union.exclusive && other != index && !self.is_excluded_branch(branch, other, &goal.case, choices)? {
+            if union.exclusive
+                && other != index
+                && !self.is_excluded_branch(branch, other, &goal.case, choices)?
+                && !self.is_other_record_type(goal, branch)?
+            {
                 let text = "A value of the writer may match both branch {} and another branch of the reader's oneOf";
                 return Ok(Findings::one("COMBINED_TYPE_SUBSCHEMAS_CHANGED", goal.reader, text, Detail::Index(other)));
             }

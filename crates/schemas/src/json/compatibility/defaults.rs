@@ -3,13 +3,7 @@
 //! It applies only where the added property can violate no other keyword, in the object or in any value around it.
 
 use super::{Checker, Defaults, Goal, Result, subschema::Subschema};
-use crate::json::{
-    keyword::{Counted, Keyword},
-    types::Types,
-};
-
-/// The most branches that a union of distinct types can have.
-const MAX_DISTINCT_BRANCHES: usize = 7;
+use crate::json::keyword::{Counted, Keyword};
 
 /// Whether properties can be added to a value of `reader`, or to a nested value, with only one subschema affected.
 pub(super) fn can_fill(reader: Subschema<'_>) -> bool {
@@ -17,12 +11,7 @@ pub(super) fn can_fill(reader: Subschema<'_>) -> bool {
     reader.keywords().iter().all(|keyword| match keyword {
         Keyword::Properties(properties) => properties.patterns.is_empty(),
         Keyword::AllOf(ids) => ids.len() == 1 && is_alone(),
-        Keyword::AnyOf(ids) | Keyword::OneOf(ids) => {
-            let types = || ids.iter().map(|id| reader.at(*id).node().types);
-            ids.len() <= MAX_DISTINCT_BRANCHES
-                && types().flat_map(Types::members).count() == types().collect::<Types>().members().count()
-                && is_alone()
-        }
+        Keyword::AnyOf(_) | Keyword::OneOf(_) => is_alone(),
         Keyword::MaxCount(counted, _) => *counted != Counted::Properties,
         Keyword::Type(_)
         | Keyword::Bound(_)

@@ -9,7 +9,13 @@ use super::{
 };
 use crate::{
     error::TooComplex,
-    json::{keyword::Keyword, meter::Interruption, types::Types, values},
+    json::{
+        keyword::Keyword,
+        meter::{self, Interruption},
+        types::Types,
+        validator::BASE_STEPS,
+        values,
+    },
 };
 
 /// The steps for compiling one subschema into a validator.
@@ -79,8 +85,9 @@ impl<'a> Checker<'a, '_> {
         self.pay_for_patterns(owner)?;
         self.budget.spend(values::text_size(source))?;
         let Some(pattern) = owner.schema.patterns().get(source) else { return Ok(None) };
-        self.budget.spend(pattern.cost(name) / VALIDATION_STEPS_PER_STEP)?;
-        Ok(Some(pattern.matches(&name.into())))
+        let (result, steps) = meter::run(BASE_STEPS, || pattern.matches(&name.into()));
+        self.budget.spend(steps / VALIDATION_STEPS_PER_STEP)?;
+        result.or_else(|interruption| if interruption == Interruption::OutOfSteps { Err(TooComplex) } else { Ok(None) })
     }
 
     fn validate(&mut self, schema: Subschema<'a>, value: &Value) -> Result<Option<bool>> {

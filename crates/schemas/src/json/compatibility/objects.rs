@@ -172,7 +172,7 @@ impl<'a> Checker<'a, '_> {
                 }
             }
         }
-        self.includes_undeclared(reader, rules, |other| pattern::are_disjoint(source, other), Defaults::Ignored)
+        self.includes_undeclared(reader, rules, |other| pattern::are_disjoint(source, other), Defaults::Exact)
     }
 
     /// Whether `reader` accepts the properties that the writer does not name, except for exempt patterns.
