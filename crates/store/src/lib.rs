@@ -34,7 +34,10 @@ mod sql_constants;
 mod store;
 mod transactions;
 
-pub use browse::{Browser, Direction, RecordFilter, Scan, ScanRange, ScanRequest, ScannedRecord};
+pub use browse::{
+    Alternatives, Browser, Direction, KEY_SCHEMA_HEADER, RecordFilter, Scan, ScanRange, ScanRequest, ScannedRecord,
+    VALUE_SCHEMA_HEADER, contains_bytes,
+};
 pub use catalog::{
     Catalog, ClientQuota, ConfigResource, ConfiguredResources, MAX_PARTITIONS, NewTopic, QuotaEntity, SchemaCheck,
     SubjectStrategy, Topic, TopicConfig, TopicRef, TopicSize, TopicSummary, defaults, retention_seconds,

@@ -7,6 +7,7 @@ use std::{
 };
 
 use registry::{Code, Format, Schema};
+use serde::de::IgnoredAny;
 use store::{ScannedRecord, SchemaRef};
 
 use super::{
@@ -73,6 +74,12 @@ impl<'d> PageDecoder<'d> {
         Some(Decoded { schema: id, result })
     }
 
+    /// Whether a limit may keep the next record from being decoded. Unknown IDs alone mean that the data is binary.
+    pub(crate) fn is_exhausted(&self) -> bool {
+        self.output_bytes > MAX_OUTPUT_BYTES
+            || (self.unknown_ids == MAX_UNKNOWN_IDS && self.schemas.len() > self.unknown_ids)
+    }
+
     async fn schema(&mut self, id: SchemaRef) -> Option<Result<Arc<Schema>, String>> {
         if let Some(known) = self.schemas.get(&id) {
             return known.clone();
@@ -94,4 +101,14 @@ impl<'d> PageDecoder<'d> {
         self.schemas.insert(id, found.clone());
         found
     }
+}
+
+/// The text that stands for data without a schema. `None` for binary data, which is displayed in hexadecimal.
+pub(crate) fn as_text(bytes: &[u8]) -> Option<&str> {
+    let is_control = |byte: &u8| byte.is_ascii_control() && !b"\t\n\r".contains(byte);
+    str::from_utf8(bytes).ok().filter(|_| !bytes.iter().any(is_control))
+}
+
+pub(crate) fn is_json(text: &str) -> bool {
+    text.trim_start().starts_with(['{', '[']) && serde_json::from_str::<IgnoredAny>(text).is_ok()
 }

@@ -1,6 +1,7 @@
 //! Reads and searches committed records, in steps of limited size and duration.
 
 mod cursor;
+mod search;
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -74,7 +75,11 @@ impl RecordQuery<'_> {
 pub(crate) async fn read(caller: Caller<'_>, query: &RecordQuery<'_>) -> Result<RecordPage, Refusal> {
     let (topic, ranges) = plan(caller, query).await?;
     let (next, deferred) = prioritize(&topic, query, &ranges);
-    let Scan { mut records, ranges: mut left } = scan(caller, &topic, query, next).await?;
+    let Scan { mut records, ranges: mut left } = if query.is_search() {
+        Box::pin(search::run(caller, &topic, query, next)).await?
+    } else {
+        scan(caller, &topic, query, next).await?
+    };
     left.extend(deferred);
     let (remaining, is_tail) = (length(&left), query.start == Start::Tail);
     let scanned = length(&ranges) - remaining;

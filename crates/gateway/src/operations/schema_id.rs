@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use store::SchemaRef;
+use store::{KEY_SCHEMA_HEADER, SchemaRef, VALUE_SCHEMA_HEADER};
 use uuid::Uuid;
 use wire::batch::Record;
 
@@ -63,8 +63,8 @@ pub(super) fn framing_of<'r>(
     part: Part,
 ) -> Framing<'r> {
     let header_name = match part {
-        Part::Key => &b"__key_schema_id"[..],
-        Part::Value => &b"__value_schema_id"[..],
+        Part::Key => KEY_SCHEMA_HEADER.as_bytes(),
+        Part::Value => VALUE_SCHEMA_HEADER.as_bytes(),
     };
     let Some(data) = data else { return Framing::Null };
     let header = headers.filter(|(name, _)| *name == header_name).last().and_then(|(_, value)| value);

@@ -37,6 +37,7 @@ impl Browser {
         let by_time = if ranges.len() > 1 { format!("r.\"timestamp\"{order}, ") } else { String::new() };
         format!(
             "-- Compressed batches appear with a codec and no value, and a search does not match them.\n\
+             -- A search compares the stored bytes: it does not decode Avro or Protobuf.\n\
              SELECT p.partition, r.\"offset\", r.\"timestamp\", encode(r.key, 'escape') AS key,\n       \
              encode(r.value, 'escape') AS value, r.headers, r.codec\n\
              FROM (VALUES {partitions}) AS p(partition, from_offset, max_rows)\n\
@@ -46,7 +47,7 @@ impl Browser {
     }
 }
 
-fn conditions(RecordFilter { key, header, contains }: &RecordFilter) -> Vec<String> {
+fn conditions(RecordFilter { key, header, contains, .. }: &RecordFilter) -> Vec<String> {
     let header = header.as_ref().map(|(name, value)| match value {
         Some(value) => json!([{"key": name, "v": BASE64_STANDARD.encode(value)}]),
         None => json!([{"key": name}]),

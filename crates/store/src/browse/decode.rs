@@ -74,7 +74,7 @@ impl Decoder {
 
     fn single_record(&self, record: &RecordRow<'_>, target: &RowTarget) -> Option<ScannedRecord> {
         let value = record.value.as_ref().map(Value::as_slice);
-        self.filter.matches(record.key, value, record.header_pairs()).then(|| {
+        self.filter.matches(record.key, value, || record.header_pairs()).then(|| {
             let position = (target.range.partition, target.offset);
             copy_record(position, record.timestamp, record.key, value, record.header_pairs())
         })
@@ -94,7 +94,7 @@ impl Decoder {
             }
         };
         let matches = self.readable_records(batch, &bytes, target).filter(|(offset, record)| {
-            target.range.contains(*offset) && self.filter.matches(record.key, record.value, record.headers.iter())
+            target.range.contains(*offset) && self.filter.matches(record.key, record.value, || record.headers.iter())
         });
         let (kept, truncated) = match self.direction {
             Direction::Forward => first_fitting(matches, self.capacity),

@@ -19,7 +19,7 @@ mod search;
 mod session;
 mod statements;
 
-pub use filter::RecordFilter;
+pub use filter::{Alternatives, KEY_SCHEMA_HEADER, RecordFilter, VALUE_SCHEMA_HEADER, contains_bytes};
 pub use handle::Browser;
 pub use range::{Direction, ScanRange};
 pub use request::{Scan, ScanRequest, ScannedRecord};

@@ -8,7 +8,10 @@ use std::{
 use base64::{Engine, engine::general_purpose::STANDARD};
 use serde_json::{Value, json};
 
-use super::{filter::RecordFilter, range::Direction};
+use super::{
+    filter::{KEY_SCHEMA_HEADER, RecordFilter, VALUE_SCHEMA_HEADER},
+    range::Direction,
+};
 use crate::{
     database::{Encoding, Statement, Tables, named, prepared},
     locator::{BindBounds, IN_ROW_BOUNDS, TimeBounds},
@@ -26,17 +29,24 @@ const BASE_TIMESTAMP: &str = "CASE WHEN m.kafka_flags & {FLAG_LOG_APPEND_TIME|FL
 
 /// Flag 4 means that the key is in `kafka_key`, and flag 1 that it is null.
 const KEY_MATCHES: &str = "CASE WHEN m.kafka_flags & {FLAG_NULL_KEY|FLAG_BINARY_KEY} <> 0 \
-    THEN m.kafka_flags & {FLAG_NULL_KEY} = 0 AND coalesce(m.kafka_key, '') = $7 ELSE {text_key_matches} END";
+    THEN m.kafka_flags & {FLAG_NULL_KEY} = 0 AND coalesce(m.kafka_key, '') = ANY ($7) ELSE {text_key_matches} END";
 /// Naming the collation saves a lookup for every row.
-const TEXT_KEY_MATCHES: &str = "m.routing_key COLLATE \"C\" = $6";
+const TEXT_KEY_MATCHES: &str = "m.routing_key COLLATE \"C\" = (SELECT ($6)[1])";
+const EITHER_TEXT_KEY_MATCHES: &str = "m.routing_key COLLATE \"C\" = ANY ($6)";
 /// For a key that PostgreSQL might be unable to convert to the database encoding.
-const CONVERTED_KEY_MATCHES: &str = "convert_to(m.routing_key, 'UTF8') = $7";
+const CONVERTED_KEY_MATCHES: &str = "convert_to(m.routing_key, 'UTF8') = ANY ($7)";
 
 /// `?` finds the members of an object, which SQL writers may store in place of the array.
 const HEADER_MATCHES: &str = "(m.headers @> ANY ($8) OR m.headers ? $9)";
 const HAS_HEADERS: &str = "m.headers IS NOT NULL";
 
-const VALUE_MATCHES: &str = "(m.payload_compression <> {COMPRESSION_NONE} OR position($10 IN m.payload) > 0)";
+const VALUE_MATCHES: &str =
+    "m.payload_compression <> {COMPRESSION_NONE} OR position((SELECT ($10)[1]) IN m.payload) > 0";
+const VALUE_MATCHES_ALTERNATIVE: &str = "position((SELECT ($10)[2]) IN m.payload) > 0";
+
+/// A schema ID follows a first byte of 0 or 1. A key with such a prefix is not text.
+const KEY_HAS_SCHEMA_ID: &str = "m.kafka_key < E'\\002'::bytea";
+const VALUE_HAS_SCHEMA_ID: &str = "substring(m.payload FOR 1) < E'\\002'::bytea";
 
 /// The whole days before today that count as recent.
 const RECENT_DAYS: i64 = 2;
@@ -129,24 +139,40 @@ impl ScanStatements {
 #[derive(Default)]
 struct SqlFilter {
     condition: String,
-    key_text: Option<String>,
-    key: Option<Vec<u8>>,
+    /// This and the other lists have the term, and any alternative.
+    key_text: Vec<String>,
+    key: Vec<Vec<u8>>,
     header_patterns: Vec<Value>,
     header_name: Option<String>,
-    contains: Option<Vec<u8>>,
+    contains: Vec<Vec<u8>>,
 }
 
 impl SqlFilter {
     fn new(filter: &RecordFilter, encoding: Encoding) -> SqlFilter {
-        let mut sql = SqlFilter { key: filter.key.clone(), contains: filter.contains.clone(), ..SqlFilter::default() };
+        let other = &filter.alternatives;
+        let both = |term: &Option<Vec<u8>>, other: &Option<Vec<u8>>| term.iter().chain(other).cloned().collect();
+        let (key, contains) = (both(&filter.key, &other.key), both(&filter.contains, &other.contains));
+        let mut sql = SqlFilter { key, contains, ..SqlFilter::default() };
+        // Names in Base64 and headers that are an object are not searched, because no serializer writes them.
+        let or_header = |name: &str| match other.schema_id {
+            true => format!(" OR m.headers @> '{}'", json!([{ "key": name }])),
+            false => String::new(),
+        };
+        let or = |applies: bool, condition: &str| if applies { format!(" OR {condition}") } else { String::new() };
         let (mut conditions, mut key_precheck) = (Vec::new(), None);
-        if let Some(key) = &filter.key {
-            let text = std::str::from_utf8(key).ok().filter(|text| !text.contains('\0'));
-            sql.key_text = text.filter(|text| encoding.holds(text)).map(str::to_owned);
-            let needs_conversion = text.is_some() && sql.key_text.is_none();
-            let text_key_matches = if needs_conversion { CONVERTED_KEY_MATCHES } else { TEXT_KEY_MATCHES };
-            conditions.push(KEY_MATCHES.replace("{text_key_matches}", text_key_matches));
-            key_precheck = Some(format!("{text_key_matches} OR {HAS_NO_TEXT_KEY}"));
+        if filter.key.is_some() {
+            let texts = sql.key.iter().filter_map(|key| str::from_utf8(key).ok()).filter(|text| !text.contains('\0'));
+            sql.key_text = texts.map(str::to_owned).collect();
+            let text_key_matches = match &sql.key_text[..] {
+                texts if !texts.iter().all(|text| encoding.holds(text)) => CONVERTED_KEY_MATCHES,
+                [_, _] => EITHER_TEXT_KEY_MATCHES,
+                _ => TEXT_KEY_MATCHES,
+            };
+            sql.key_text.retain(|text| encoding.holds(text));
+            let (prefix, header) = (or(other.schema_id, KEY_HAS_SCHEMA_ID), or_header(KEY_SCHEMA_HEADER));
+            conditions
+                .push(format!("({}{prefix}{header})", KEY_MATCHES.replace("{text_key_matches}", text_key_matches)));
+            key_precheck = Some(format!("{text_key_matches} OR {HAS_NO_TEXT_KEY}{header}"));
         }
         if let Some((name, value)) = &filter.header {
             // The decoder derives the first two names from JSON that does not contain them.
@@ -154,12 +180,16 @@ impl SqlFilter {
                 conditions.push(HAS_HEADERS.to_owned());
             } else {
                 sql.header_patterns = header_patterns(name, value.as_deref());
+                sql.header_patterns
+                    .extend(other.header_value.iter().flat_map(|value| header_patterns(name, Some(value))));
                 sql.header_name = Some(name.clone());
                 conditions.push(HEADER_MATCHES.to_owned());
             }
         }
         if filter.contains.is_some() {
-            conditions.push(VALUE_MATCHES.to_owned());
+            let alternative = or(other.contains.is_some(), VALUE_MATCHES_ALTERNATIVE);
+            let (prefix, header) = (or(other.schema_id, VALUE_HAS_SCHEMA_ID), or_header(VALUE_SCHEMA_HEADER));
+            conditions.push(format!("({VALUE_MATCHES}{alternative}{prefix}{header})"));
         }
         sql.condition = if conditions.is_empty() {
             "true".to_owned()

@@ -21,7 +21,12 @@ use crate::{
 const DIRECTIONS: [Direction; 2] = [Direction::Forward, Direction::Backward];
 const CODECS: [Compression; 5] =
     [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
-const NO_FILTER: &RecordFilter = &RecordFilter { key: None, header: None, contains: None };
+const NO_FILTER: &RecordFilter = &RecordFilter {
+    key: None,
+    header: None,
+    contains: None,
+    alternatives: store::Alternatives { key: None, header_value: None, contains: None, schema_id: false },
+};
 const MINUTE: Duration = Duration::from_secs(60);
 
 /// Keys, values and header parts. They include text that LATIN1 lacks, and the text form of a binary key.
@@ -196,6 +201,7 @@ fn random_filter(rng: &mut StdRng) -> RecordFilter {
         key: rng.random_bool(0.3).then(|| word(rng).into()),
         header: rng.random_bool(0.3).then_some(header),
         contains: rng.random_bool(0.3).then(|| word(rng).into()),
+        ..RecordFilter::default()
     }
 }
 
@@ -262,7 +268,7 @@ async fn compare_with_fetch(database: TestDatabase, seed: u64, rounds: usize) {
     // Every header name is searched once, because few rows have each of the unusual forms.
     let names = WORDS.iter().map(|name| String::from_utf8_lossy(name).into_owned());
     let mut filters: Vec<_> =
-        names.map(|name| RecordFilter { header: Some((name, None)), key: None, contains: None }).collect();
+        names.map(|name| RecordFilter { header: Some((name, None)), ..RecordFilter::default() }).collect();
     filters.extend(WORDS.map(|key| RecordFilter { key: Some(key.into()), ..RecordFilter::default() }));
     let fixed = filters.len();
     filters.extend((0..rounds).map(|_| random_filter(rng)));

@@ -2,10 +2,13 @@
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use registry::Format;
-use serde::{Deserialize, Serialize, de::IgnoredAny};
+use serde::{Deserialize, Serialize};
 
 use super::error::{ConsoleError, Result};
-use crate::operations::{decode::Decoded, produce::Data};
+use crate::operations::{
+    decode::{Decoded, as_text, is_json},
+    produce::Data,
+};
 
 /// The maximum length of `text`, in bytes.
 const MAX_PREVIEW_TEXT: usize = 2_000;
@@ -48,15 +51,6 @@ impl Payload {
             decode_error: result.and_then(std::result::Result::err),
         }
     }
-}
-
-fn as_text(bytes: &[u8]) -> Option<&str> {
-    let is_control = |byte: &u8| byte.is_ascii_control() && !b"\t\n\r".contains(byte);
-    str::from_utf8(bytes).ok().filter(|_| !bytes.iter().any(is_control))
-}
-
-fn is_json(text: &str) -> bool {
-    text.trim_start().starts_with(['{', '[']) && serde_json::from_str::<IgnoredAny>(text).is_ok()
 }
 
 #[derive(Deserialize)]

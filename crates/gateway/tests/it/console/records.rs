@@ -194,3 +194,72 @@ async fn a_read_that_waits_for_a_lock_times_out_and_succeeds_afterwards() {
     .await;
     wait_until("the groups", async || api.send("GET /groups", &json!(null)).body["total"] == 0).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_search_finds_what_the_page_displays() {
+    let gateway = TestGateway::start_with(|config| {
+        enable(config);
+        testkit::with_registry(config);
+    })
+    .await;
+    let (api, registry) = (Api::of(&gateway), gateway.registry());
+    let state = json!({"type": "enum", "name": "State", "symbols": ["PAID", "REFUNDED"]});
+    let avro = |fields: Value| json!({"schema": json!({"type": "record", "name": "R", "fields": fields}).to_string()});
+    let id = json!({"name": "id", "type": "long"});
+    let key_id = registry.register("rows-key", &avro(json!([id])));
+    let value_id = registry.register("rows-value", &avro(json!([id, {"name": "state", "type": state}])));
+    let hex = |data: String| json!({"encoding": "hex", "data": data});
+    let text = |data: &str| json!({"encoding": "text", "data": data});
+    for topic in ["rows", "batches"] {
+        api.ok("POST /topics", &json!({"name": topic, "partitions": 3, "configs": {"pgqueue.storage.format": topic}}));
+        for n in 0..60 {
+            let (key, value) = (format!("{:02x}", 2 * n), format!("{:02x}{:02x}", 2 * n, 2 * u8::from(n % 10 == 5)));
+            let (key_prefix, value_prefix) = (format!("00{key_id:08x}"), format!("00{value_id:08x}"));
+            let header = |name: &str, id: String| json!({"key": name, "value": hex(id)});
+            let record = if n < 30 {
+                json!({"key": hex(key_prefix + &key), "value": hex(value_prefix + &value)})
+            } else {
+                let headers = [header("__key_schema_id", key_prefix), header("__value_schema_id", value_prefix)];
+                json!({"key": hex(key), "value": hex(value), "headers": headers})
+            };
+            let mut record = record;
+            record["topic"] = topic.into();
+            api.ok("POST /records", &record);
+        }
+        api.ok("POST /records", &json!({"topic": topic, "key": text("json"), "value": text(r#"{"a":{"b" :"x y"}}"#)}));
+        let (bytes, header) = (hex("fffe0a".into()), json!({"key": "h", "value": hex("ff01".into())}));
+        api.ok("POST /records", &json!({"topic": topic, "key": bytes, "value": bytes, "headers": [header]}));
+
+        let refunded = [5, 15, 25, 35, 45, 55].map(|id| format!(r#"{{"id":{id}}}"#));
+        let one = |key: &str| vec![key.to_owned()];
+        for (terms, expected) in [
+            (json!({"contains": "REFUNDED"}), refunded.to_vec()),
+            (json!({"contains": "\"state\": \"REFUNDED\"\n}"}), refunded.to_vec()),
+            (json!({"contains": "\"id\": 47,"}), one(r#"{"id":47}"#)),
+            (json!({"key": "17"}), one(r#"{"id":17}"#)),
+            (json!({"key": "{ \"id\": 45 }", "contains": "REFUNDED"}), one(r#"{"id":45}"#)),
+            (json!({"key": "44", "contains": "REFUNDED"}), Vec::new()),
+            (json!({"contains": "\"b\": \"x y\""}), one("json")),
+            (json!({"contains": "\"b\": \"xy\""}), Vec::new()),
+            (json!({"contains": "fe 0a"}), one("fffe0a")),
+            (json!({"key": "fffe0a"}), one("fffe0a")),
+            (json!({"header_key": "h", "header_value": "ff01"}), one("fffe0a")),
+        ] {
+            for start in ["newest", "oldest"] {
+                let (mut query, mut found) = (terms.clone(), Vec::new());
+                (query["topic"], query["start"], query["limit"]) = (topic.into(), start.into(), 2.into());
+                loop {
+                    let page = api.ok("POST /records/query", &query);
+                    assert!(keys_of(&page).len() <= 2);
+                    found.extend(keys_of(&page));
+                    query["cursor"] = page["cursor"].clone();
+                    if query["cursor"].is_null() {
+                        break;
+                    }
+                }
+                found.sort_by_key(|key| (key.len(), key.clone()));
+                assert_eq!(found, expected, "{query}");
+            }
+        }
+    }
+}

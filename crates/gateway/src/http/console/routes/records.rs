@@ -90,6 +90,7 @@ impl Query {
             key: bytes(&self.key),
             header: self.header_key.clone().map(|name| (name, bytes(&self.header_value))),
             contains: bytes(&self.contains).filter(|part| !part.is_empty()),
+            ..RecordFilter::default()
         };
         Ok(RecordQuery {
             topic: &self.topic,
