@@ -35,3 +35,6 @@ keytool -importkeystore -srckeystore keystore.p12 -srcstorepass storepass -srcal
 keytool -importcert -noprompt -file ca.pem -keystore truststore.jks -storetype JKS -storepass trustpass
 keytool -importcert -noprompt -file ca.pem -keystore truststore.p12 -storetype PKCS12 -storepass trustpass
 openssl pkcs8 -topk8 -in "$work/localhost.key" -passout pass:keypass | cat - "$work/localhost.crt" ca.pem >encrypted.pem
+
+openssl ecparam -name prime256v1 -genkey -noout | openssl ec -no_public >"$work/ec.key"
+openssl req -x509 -key "$work/ec.key" -days 36500 -subj /CN=localhost | cat "$work/ec.key" - >ec-no-public.pem

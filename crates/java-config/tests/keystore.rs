@@ -69,3 +69,10 @@ fn truncated_stores_are_rejected() {
         }
     }
 }
+
+#[test]
+fn an_ec_key_needs_no_public_part() {
+    let key = identity(&file("ec-no-public.pem"), None, None).unwrap().key;
+    // The PKCS #8 form of a P-256 key has 67 bytes without the public point.
+    assert_eq!(key.len(), 138);
+}

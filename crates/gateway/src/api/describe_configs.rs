@@ -39,8 +39,10 @@ pub(super) async fn handle(
     version: i16,
     request: &DescribeConfigsRequest,
 ) -> Result<DescribeConfigsResponse, ApiError> {
-    let topics = request.resources.iter().flat_map(topic);
-    let mut topics = Resolved::with_offsets_topic(ctx.resolve(Operation::DescribeConfigs, topics).await?).into_iter();
+    let topics: Vec<_> = request.resources.iter().flat_map(topic).collect();
+    // Clients verify a change by describing the topic, possibly through another gateway.
+    let topics = ctx.caller().resolve_current(Operation::DescribeConfigs, &topics).await?;
+    let mut topics = Resolved::with_offsets_topic(topics).into_iter();
     let wanted: Vec<_> = request.resources.iter().filter_map(named).collect();
     let mut set = ctx.shared.store.catalog.configs(&wanted).await?.into_iter();
     let brokers = BrokerConfigs::read(&ctx.shared.store.catalog, &ctx.shared.config).await?;

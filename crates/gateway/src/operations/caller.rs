@@ -56,7 +56,7 @@ impl<'a> Caller<'a> {
     }
 
     /// The same, bypassing the cache, because another gateway may just have changed the topics.
-    pub(super) async fn resolve_current(
+    pub(crate) async fn resolve_current(
         self,
         operation: Operation,
         topics: &[TopicRef<'_>],

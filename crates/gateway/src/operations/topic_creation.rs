@@ -101,7 +101,13 @@ pub(crate) async fn create_topics(
     specs: Vec<TopicSpec<'_>>,
     validate_only: bool,
 ) -> Result<Vec<Result<Created, Refusal>>, StoreError> {
-    let names: Vec<_> = specs.iter().map(|spec| check_name(spec.name)).collect();
+    let check = |name: &str| match name {
+        "__cluster_metadata" => {
+            Err(Refusal::invalid_request(format!("Creation of internal topic {name} is prohibited.")))
+        }
+        _ => check_name(name),
+    };
+    let names: Vec<_> = specs.iter().map(|spec| check(spec.name)).collect();
     let valid: Vec<_> = names.iter().flatten().map(|name| TopicRef::Name(name.as_str())).collect();
     let mut existing = caller.resolve(Operation::Create, &valid).await?;
     if existing.iter().any(|topic| topic.topic().is_ok()) {

@@ -4,6 +4,7 @@ use std::{collections::HashMap, sync::Arc};
 
 use kafka_protocol::messages::BrokerId;
 use store::{StoreError, Topic, TopicRef};
+use tokio::time::sleep;
 use tracing::info;
 use uuid::Uuid;
 use wire::ErrorCode;
@@ -46,6 +47,11 @@ pub(crate) async fn delete_topics(
             },
             Err(code) => Some(Err(code)),
         });
+    }
+    // Until its cache expires, another gateway would apply requests for a new topic of the same name to the deleted one.
+    let has_peers = caller.shared.store.cluster.leadership().is_some_and(|leadership| leadership.leaders.len() > 1);
+    if has_peers && results.iter().flatten().any(Result::is_ok) {
+        sleep(caller.shared.store.config().catalog_ttl).await;
     }
     Ok(results)
 }

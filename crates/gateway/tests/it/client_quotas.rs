@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use kafka_protocol::{
     messages::{
-        AlterClientQuotasRequest, DescribeClientQuotasRequest,
+        AlterClientQuotasRequest, CreateTopicsRequest, DescribeClientQuotasRequest,
         alter_client_quotas_request::{EntityData, EntryData, OpData},
     },
     protocol::StrBytes,
@@ -12,7 +12,7 @@ use kafka_protocol::{
 use testkit::{Client, TestGateway, Wait};
 
 use crate::{
-    samples::{batch, fetch, metadata, produce},
+    samples::{batch, creatable, fetch, metadata, produce},
     sasl,
     two_gateways::{Second, any_port},
 };
@@ -81,8 +81,8 @@ async fn quotas_are_kept_by_entity() {
     assert_eq!(described(&mut client).await, expected);
     for refused in [
         alteration(&[("client-id", Some("c"))], &[(share, Some(1.0)), (rate, Some(-1.0))]),
-        alteration(&[("client-id", Some("c"))], &[("controller_mutation_rate", Some(1.0))]),
-        alteration(&[("ip", None)], &[("connection_creation_rate", Some(1.0))]),
+        alteration(&[("client-id", Some("c"))], &[("connection_creation_rate", Some(1.0))]),
+        alteration(&[("ip", None)], &[(rate, Some(1.0))]),
         alteration(&[], &[(rate, Some(1.0))]),
     ] {
         let answer = client.call(1, refused).await;
@@ -160,4 +160,32 @@ async fn a_quota_of_a_user_is_his_alone() {
         client.call(9, large()).await;
         assert_eq!(client.call(9, large()).await.throttle_time_ms > 0, has_to_wait);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_address_above_its_connection_rate_is_disconnected() {
+    let (gateway, mut client) = gateway().await;
+    let limit = |rate| alteration(&[("ip", Some("127.0.0.1"))], &[("connection_creation_rate", rate)]);
+    assert_eq!(client.call(1, limit(Some(1.0))).await.entries[0].error_code, 0);
+    assert_eq!(described(&mut client).await, ["127.0.0.1: connection_creation_rate=1"]);
+    let (wait, mut accepted) = (Wait::start(), 0);
+    while gateway.client().await.try_call(12, metadata("t")).await.is_some() {
+        accepted += 1;
+        wait.check("no connection was closed");
+    }
+    assert!(accepted >= 10, "the rate is averaged over ten seconds, but only {accepted} were accepted");
+    assert_eq!(client.call(1, limit(None)).await.entries[0].error_code, 0);
+    assert!(gateway.client().await.try_call(12, metadata("t")).await.is_some());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_client_above_its_mutation_rate_cannot_create_topics() {
+    let (gateway, mut client) = gateway().await;
+    set(&mut client, &[("controller_mutation_rate", Some(0.1))]).await;
+    let request = CreateTopicsRequest::default().with_topics(vec![creatable("a", 50), creatable("b", 1)]);
+    let response = client.call(7, request).await;
+    assert_eq!([response.topics[0].error_code, response.topics[1].error_code], [0, 89]);
+    assert!(response.throttle_time_ms > 0);
+    let b = metadata("b").with_allow_auto_topic_creation(false);
+    assert_eq!(gateway.client().await.call(12, b).await.topics[0].error_code, 3);
 }

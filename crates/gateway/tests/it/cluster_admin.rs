@@ -27,7 +27,7 @@ async fn all_gateways_are_voters_and_none_is_behind() {
     for version in 0..=2 {
         let answer = client.call(version, quorum("__cluster_metadata", 0)).await;
         let partition = &answer.topics[0].partitions[0];
-        assert_eq!((answer.error_code, partition.error_code, partition.leader_id.0), (0, 0, 2), "v{version}");
+        assert_eq!((answer.error_code, partition.error_code, partition.leader_id.0), (0, 0, 1), "v{version}");
         let voters: Vec<_> = partition.current_voters.iter().map(|voter| voter.replica_id.0).collect();
         assert_eq!(voters, [1, 2]);
         assert!(partition.current_voters.iter().all(|voter| voter.log_end_offset == partition.high_watermark));

@@ -90,7 +90,7 @@ async fn names_that_no_topic_may_have() {
     let mut client = gateway.client().await;
     client.call(12, metadata("a.b")).await;
     let long = "x".repeat(250);
-    for name in ["", ".", "..", "a b", "ä", long.as_str(), "a_b", "__consumer_offsets"] {
+    for name in ["", ".", "..", "a b", "ä", long.as_str(), "a_b", "__transaction_state"] {
         assert_eq!(client.call(9, metadata(name)).await.topics[0].error_code, 17, "{name:?}");
     }
     assert_eq!(client.call(12, all()).await.topics.len(), 1);

@@ -209,3 +209,18 @@ async fn the_offsets_of_ordinary_consumers_are_left_alone() {
     }
     fixture.until("SELECT NOT EXISTS (SELECT FROM queue.metadata_queue_kafka_queue)").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn released_records_are_redelivered_in_offset_order() {
+    let mut fixture = Fixture::new("rows").await;
+    fixture.produce(0..6).await;
+    let mut a = fixture.consumer("a").await;
+    assert_eq!(a.fetch(6).await, deliveries(0..6, 1));
+    for offset in [4, 1, 5, 0] {
+        assert_eq!(a.acknowledge(&[(offset, offset, &[RELEASE])]).await, ErrorCode::None);
+    }
+    assert_eq!(
+        [a.fetch(2).await, a.fetch(1).await, a.fetch(9).await],
+        [deliveries(0..2, 2), vec![(4, 2)], vec![(5, 2)]]
+    );
+}

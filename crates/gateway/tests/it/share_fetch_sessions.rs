@@ -103,3 +103,14 @@ async fn a_session_ends_without_affecting_the_members_other_sessions() {
     assert_eq!(here.wait(9).await, [(1, 2)], "a shutdown releases only that gateway's records");
     assert_eq!(here.acknowledge(&[(0, 1, &[ACCEPT])]).await, ErrorCode::None);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_consumer_can_reconnect_immediately_at_the_session_limit() {
+    let gateway = TestGateway::start_with(|config| config.server.share_groups.group_share_max_share_sessions = 1).await;
+    let mut fixture = Fixture::on(gateway, "rows").await;
+    for (offset, member) in (0..20).zip(["a", "b"].into_iter().cycle()) {
+        fixture.produce(offset..offset + 1).await;
+        let mut consumer = fixture.consumer(member).await;
+        assert!(!consumer.wait(99).await.is_empty());
+    }
+}

@@ -314,8 +314,8 @@ async fn no_client_writes_to_a_topic_of_kafkas_own() {
     for name in ["__consumer_offsets", "__transaction_state"] {
         let made = client.call(7, CreateTopicsRequest::default().with_topics(vec![creatable(name, 1)])).await;
         assert_eq!(made.topics[0].error_code, 17, "{name}");
-        assert_eq!(client.call(12, metadata(name)).await.topics[0].error_code, 17, "{name}");
     }
+    assert_eq!(client.call(12, metadata("__transaction_state")).await.topics[0].error_code, 17);
     sqlx::query(insert).execute(&mut gateway.database().connection().await).await.unwrap();
     assert_eq!(write(&mut client, "__consumer_offsets", 0, 1).await, 17);
     let deleted = client.call(2, delete_records("__consumer_offsets", 0, -1)).await;

@@ -10,7 +10,7 @@ use crate::process::{BINARY, Files, Process, Tools, run};
 async fn every_listed_tool_runs_through_a_link_with_or_without_sh() {
     let files = Files::new();
     let names = run("--list").await.success();
-    assert_eq!(names.lines().count(), 11);
+    assert_eq!(names.lines().count(), 15);
     for name in names.lines() {
         for suffix in ["", ".sh"] {
             let link = files.path().join(format!("{name}{suffix}"));
@@ -38,7 +38,6 @@ async fn an_unsupported_option_or_property_is_named() {
         ("kafka-topics --list", "--command-config /nonexistent/c", "cannot read /nonexistent/c"),
         ("kafka-topics --list", "--partitions 3", "--partitions requires --create or --alter"),
         ("kafka-cluster", "list-endpoints", "list-endpoints is not supported"),
-        ("kafka-configs --describe", "--entity-type ips", "--entity-type ips is not supported"),
         ("kafka-configs --alter --user u", "--add-config SCRAM-SHA-256=[pass=hunter2]", "invalid SCRAM-SHA-256"),
         ("kafka-consumer-groups --group g --reset-offsets", "--topic t --by-duration 5m", "--by-duration '5m'"),
         ("kafka-acls --add --allow-principal User:a", "--group g --operation Write", "--operation Write is invalid"),

@@ -10,5 +10,6 @@ mod consumer_protocol;
 mod exit;
 mod invocation;
 mod process;
+mod rpk;
 mod security;
 mod share_groups;
