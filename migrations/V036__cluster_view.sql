@@ -1,4 +1,4 @@
--- Balanced partition leaders and the __consumer_offsets topic (docs/design/storage.md D12, D22). Every step may run twice.
+-- Balanced partition leaders and the __consumer_offsets topic (docs/design/storage.md D12, D23). Every step may run twice.
 
 -- step: the leader slots (brief ACCESS EXCLUSIVE on kafka_cluster)
 -- Node IDs, including those of gateways that have left and were not replaced.

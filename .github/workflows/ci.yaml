@@ -66,6 +66,17 @@ jobs:
             .dev/results
           include-hidden-files: true
 
+  # The runner's own Docker builds both images and runs the examples.
+  containers:
+    if: github.event_name != 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: python3 compat-tests/operations/containers/engine.py
+
   advisories:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

@@ -1,6 +1,7 @@
 """A gateway process."""
 
 import contextlib
+import json
 import shutil
 import subprocess
 import tempfile
@@ -11,7 +12,7 @@ from typing import Optional
 
 from .ports import free_address, release
 from .process import HTTP, Argument, Process, responds
-from .wait import TIMEOUT
+from .wait import TIMEOUT, wait_for
 
 
 class Gateway(Process):
@@ -35,6 +36,12 @@ class Gateway(Process):
         super().stop()
         if self.process.returncode != 0:
             raise self._exited()
+
+    def nodes(self) -> list[int]:
+        """The node IDs that the gateway reports to clients."""
+        with HTTP.open(f"{self.url}/v1/cluster/health_overview", timeout=TIMEOUT) as response:
+            nodes: list[int] = json.load(response)["all_nodes"]
+        return nodes
 
     def metrics(self) -> list[str]:
         """The lines of /metrics."""
@@ -61,6 +68,16 @@ def dev_gateway(binary: Argument, log: Argument, arguments: Sequence[Argument] =
     """Runs `BINARY dev` with fresh data, and yields the gateway and the URL of its PostgreSQL server."""
     with data_dir() as data, Gateway(binary, ["dev", "--data-dir", data, *arguments], log, listen) as gateway:
         yield gateway, url_of(data)
+
+
+@contextlib.contextmanager
+def dev_cluster(binary: Argument, log: Argument, arguments: Sequence[Argument] = ()) -> Iterator[list[Gateway]]:
+    """The same with nodes 1, 2 and 3. Yields them when each has all three in its metadata."""
+    with dev_gateway(binary, log, arguments) as (first, url), contextlib.ExitStack() as others:
+        serve = ["serve", "--database-url", url, *arguments, "--node-id"]
+        gateways = [first, *(others.enter_context(Gateway(binary, [*serve, str(node)], f"{log}.{node}")) for node in (2, 3))]
+        wait_for("three gateways", lambda: all(gateway.nodes() == [1, 2, 3] for gateway in gateways))
+        yield gateways
 
 
 def url_of(data: Path) -> str:

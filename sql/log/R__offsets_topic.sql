@@ -1,4 +1,4 @@
--- The __consumer_offsets topic (storage.md D22).
+-- The __consumer_offsets topic (storage.md D23).
 
 -- step: appending what has changed
 -- Appends a record for each offset and group that differs from its latest record, and deletes that record. Returns the bounds of

@@ -2,6 +2,7 @@
 """What Kafka's command-line tools, of two versions, print for Apache Kafka and for the gateway, line by line."""
 
 import argparse
+import contextlib
 import difflib
 import itertools
 import os
@@ -13,9 +14,9 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from deliberate import ELSE, TOOLS
+from deliberate import ELSE, IN_CLUSTER, TOOLS
 from harness.wait import Failed
-from harness.gateway import dev_gateway
+from harness.gateway import dev_cluster, dev_gateway
 
 PAGE = Path(__file__).resolve().parents[3] / "docs/differences.md"
 #: Where the jars of each version are.
@@ -53,24 +54,36 @@ NORMAL = (
 )
 
 
-def transcript(bootstrap, side, work, version):
+#: The same in a cluster, where either side chooses leaders and coordinators freely.
+NORMAL_IN_CLUSTER = (
+    (r"\b(Leader|Replicas|Isr): [1-3]\b", r"\1: NODE"),
+    (r"SERVER +\([1-3]\)", "SERVER (NODE)"),
+    (r"(?m)^(\S+ *\t)[1-3] *(\t)", r"\1NODE\2"),
+    (r'"replicas":\[[1-3]\]', '"replicas":[NODE]'),
+)
+#: A gateway caches topics and configurations for a second.
+PROPAGATION_MS = 1100
+
+
+def transcript(servers, side, work, version):
     """(command, what it said) of all commands."""
+    bootstrap, pause = servers[0], f"-Dpropagation.ms={PROPAGATION_MS if len(servers) > 1 else 0}"
     directory = work / side
     directory.mkdir(exist_ok=True)
-    java = [*JAVA, *PROPERTIES, "-cp", f"{work}/classes:{work}/jars/*", "Commands", bootstrap, str(work / VERSIONS[version])]
+    java = [*JAVA, *PROPERTIES, pause, "-cp", f"{work}/classes:{work}/jars/*", "Commands", bootstrap, str(work / VERSIONS[version])]
     with open(directory / f"transcript-{version}", "w+", encoding="utf-8") as said:
         done = subprocess.run(java, cwd=directory, stdout=said, stderr=subprocess.PIPE, timeout=PATIENCE, text=True)
         said.seek(0)
         steps = re.split(r"^\$ (.*)\n", said.read(), flags=re.MULTILINE)[1:]
     if done.returncode:
         raise Failed(f"{side}, after {steps[-2:-1]}: {done.stderr[-3000:]}")
-    return [(command, normal(text, bootstrap)) for command, text in zip(steps[::2], steps[1::2])]
+    return [(command, normal(text, servers)) for command, text in zip(steps[::2], steps[1::2])]
 
 
-def normal(text, bootstrap):
+def normal(text, servers):
     """Also without the widths of columns that hold what differs, without leader epochs, and without stack traces."""
-    text = re.sub(bootstrap.replace(":", "(:| +)"), "SERVER", text)
-    for pattern, instead, _why in NORMAL:
+    text = re.sub("|".join(servers).replace(":", "(:| +)"), "SERVER", text)
+    for pattern, instead, *_why in (*NORMAL, *(NORMAL_IN_CLUSTER if len(servers) > 1 else ())):
         text = re.sub(pattern, instead, text)
     # The tool prints a hash table, whose order depends on the total number of configuration entries.
     text = re.sub(r"(?<=\tConfigs: )\S+", lambda configs: ",".join(sorted(re.split(r",(?=[\w.]+=)", configs[0]))), text)
@@ -90,13 +103,13 @@ def rows(table):
     return [table[0], *sorted(" ".join(row) for row in body)]
 
 
-def compare(kafka, gateway, used):
+def compare(kafka, gateway, used, others):
     """Prints every command that differs without being allowed to; counts them all, and each tool and rule in `used`."""
     passed = failed = 0
     for (command, left), (_, right) in zip(kafka, gateway, strict=True):
         tool = command.split(" ")[0]
         used[tool] += 1
-        rules = [*((tool, rule) for rule in TOOLS[tool]), *((None, rule) for rule in ELSE)]
+        rules = [*((tool, rule) for rule in TOOLS[tool]), *((None, rule) for rule in others)]
         unexpected = []
         for line in difflib.ndiff(left, right):
             # The tools of 3.9 have an empty line for no topics.
@@ -130,7 +143,7 @@ def complaints(used):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("kafka", metavar="HOST:PORT", help="a new Apache Kafka of apache-kafka/server.sh")
+    parser.add_argument("kafka", metavar="HOST:PORT[,...]", help="a new broker or cluster of apache-kafka/server.sh")
     parser.add_argument("gateway", metavar="BINARY", help="start `BINARY dev`, with data of its own")
     parser.add_argument("work", type=Path, metavar="DIR", help="holds classes, and jars of each version")
     options = parser.parse_args()
@@ -138,18 +151,19 @@ def main():
     os.environ["PGQUEUE_GATEWAY_GROUP_INITIAL_REBALANCE_DELAY_MS"] = "0"
     work = options.work.resolve()
     passed = failed = 0
-    used = Counter()
+    used, is_cluster = Counter(), "," in options.kafka
     try:
-        with dev_gateway(options.gateway, work / "gateway.log") as (gateway, _), ThreadPoolExecutor() as pool:
-            sides = (options.kafka, "kafka"), (gateway.kafka, "gateway")
-            for version in VERSIONS:
+        with contextlib.ExitStack() as stack, ThreadPoolExecutor() as pool:
+            started = stack.enter_context((dev_cluster if is_cluster else dev_gateway)(options.gateway, work / "gateway.log"))
+            sides = (options.kafka.split(","), "kafka"), ([one.kafka for one in (started if is_cluster else started[:1])], "gateway")
+            for version in list(VERSIONS)[: 1 if is_cluster else None]:
                 started = time.monotonic()
                 print(f"the tools of Kafka {version}:", flush=True)
                 kafka, gateway = pool.map(lambda side, version=version: transcript(*side, work, version), sides)
-                counts = compare(kafka, gateway, used)
+                counts = compare(kafka, gateway, used, {**ELSE, **IN_CLUSTER} if is_cluster else ELSE)
                 passed, failed = passed + counts[0], failed + counts[1]
                 print(f"in {time.monotonic() - started:.0f} s", flush=True)
-        for complaint in complaints(used):
+        for complaint in () if is_cluster else complaints(used):
             print(f"FAIL  {complaint}")
             failed += 1
     except Failed as error:

@@ -7,10 +7,7 @@ TOOLS = {
     "kafka-broker-api-versions": {r"[-+]\t(?!ConsumerGroup|Share|\w+ShareGroupOffsets)\w+\(\d+\): ": "Lists the [supported APIs](#supported-apis)."},
     "kafka-client-metrics": {},
     "kafka-cluster": {r" unregister ": "`unregister` is rejected. Stopped gateways are removed automatically."},
-    "kafka-configs": {
-        r"--broker-logger 1": "Broker loggers cannot be configured.",
-        r"(controller_mutation|connection_creation)_rate": "Controller mutation and connection rate quotas are rejected.",
-    },
+    "kafka-configs": {r"--broker-logger 1": "Broker loggers cannot be configured."},
     "kafka-console-consumer": {},
     "kafka-console-producer": {},
     "kafka-consumer-groups": {
@@ -52,4 +49,8 @@ ELSE = {
     r": [-+] retention.ms=\d+ ": "the reference keeps records for ever",
     r"--describe --broker 1 --all: ": "not the same settings",
     r"^kafka-transactions describe-producers .*: [-+]\d+ *\t0 \t-1 \t4 \t1699999440000\tNone$": "not the same producer id",
+}
+
+#: The further differences between three gateways and three brokers.
+IN_CLUSTER = {
 }

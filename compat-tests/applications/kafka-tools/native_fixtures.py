@@ -27,6 +27,8 @@ FILES = {
     "group.properties": "group.id=other\n",
     "consumer.properties": "group.protocol=consumer\n",
     "impatient.properties": "request.timeout.ms=500\ndefault.api.timeout.ms=500\n",
+    "delete.json": '{"partitions": [{"topic": "trimmed", "partition": 0, "offset": 2}], "version": 1}',
+    "delete-past.json": '{"partitions": [{"topic": "trimmed", "partition": 0, "offset": 99}]}',
     "plan.csv": "plain,0,1\n",
     "plans.csv": "readers,plain,0,2\nfresh,plain,0,99\n",
     "scram256.properties": sasl("SCRAM-SHA-256", "scram.ScramLoginModule", "secret"),

@@ -4,6 +4,7 @@
 #   run.sh build              fetches them
 #   run.sh compare BINARY     starts Apache Kafka and the gateway with fresh data; what the tools of two
 #                             versions print for both is compared, ends with "N passed, N failed"
+#   run.sh cluster BINARY     the same with three brokers and three gateways
 #   run.sh copied BINARY       copies records in transactions while the copier is killed; CHAOS_ROUNDS says how often
 #   run.sh native BINARY      compares pgqueue-kafka-tools, which must be beside BINARY, with Kafka's tools on one
 #                             gateway, ends with "N passed, N failed"
@@ -22,14 +23,19 @@ build() {
   javac --release 17 -Xlint:all -Werror -d "$work/classes" -cp "$work/jars/*" "$here"/src/*.java && touch "$work/compiled"
 }
 
+# BINARY NODES
 compare() {
-  local port
+  local port ports=() brokers
   build || return
   "$kafka" stop "$reference" && rm -rf "$reference" || return
-  reserve_port port
+  for _ in $(seq "$2"); do
+    reserve_port port
+    ports+=("$port")
+  done
+  brokers=$(IFS=,; echo "${ports[*]/#/127.0.0.1:}")
   trap '"$kafka" stop "$reference"' EXIT
-  "$kafka" start "$reference" "$port" || return
-  PYTHONPATH=$here/../.. PYTHONDONTWRITEBYTECODE=1 python3 "$here/compare.py" "127.0.0.1:$port" "$1" "$work"
+  "$kafka" start "$reference" "${brokers//127.0.0.1:/}" || return
+  PYTHONPATH=$here/../.. PYTHONDONTWRITEBYTECODE=1 python3 "$here/compare.py" "$brokers" "$1" "$work"
 }
 
 copied() {
@@ -44,8 +50,9 @@ native() {
 
 case "${1:-}" in
   build) build ;;
-  compare) [[ $# -eq 2 ]] && compare "$2" ;;
+  compare) [[ $# -eq 2 ]] && compare "$2" 1 ;;
+  cluster) [[ $# -eq 2 ]] && compare "$2" 3 ;;
   copied) [[ $# -eq 2 ]] && copied "$2" ;;
   native) [[ $# -eq 2 ]] && native "$2" ;;
-  *) echo "usage: run.sh build | compare BINARY | copied BINARY | native BINARY" >&2; exit 2 ;;
+  *) echo "usage: run.sh build | compare BINARY | cluster BINARY | copied BINARY | native BINARY" >&2; exit 2 ;;
 esac

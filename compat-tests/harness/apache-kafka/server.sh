@@ -2,7 +2,8 @@
 # A real Apache Kafka, one node in KRaft mode on loopback: the server whose answers count as right.
 #
 #   server.sh start DIR PORT [PROPERTIES]   starts it with all its files in DIR and prints one line when it serves;
-#                              the file PROPERTIES has further settings
+#                              the file PROPERTIES has further settings. With comma-separated ports, it starts a
+#                              cluster, whose node N has its files in DIR/N
 #   server.sh stop DIR         stops it; its data stays in DIR
 #   server.sh jars             fetches its jars and prints their folder
 #
@@ -67,7 +68,7 @@ PROPERTIES
 }
 
 start() {
-  local dir port=$2 controller
+  local dir port=$2 controller=${4-}
   mkdir -p "$1"
   dir=$(cd "$1" && pwd)
   if running "$dir"; then
@@ -75,13 +76,45 @@ start() {
     exit 1
   fi
   fetch_jars "$here" "$work"
-  reserve_port controller
+  [[ -n $controller ]] || reserve_port controller
   write_properties "$dir" "$port" "$controller"
   [[ -z ${3:-} ]] || cat "$3" >>"$dir/server.properties"
   [[ -f $dir/data/meta.properties ]] || format "$dir"
   # The reference broker is not under test, so a failed start is printed and retried once.
   launch "$dir" || { stop "$dir"; launch "$dir"; } || exit 1
   echo "Apache Kafka serves 127.0.0.1:$port, pid $(<"$dir/pid")"
+}
+
+start_cluster() {
+  local ports controllers=() controller voters=() node starts=()
+  IFS=, read -ra ports <<<"$2"
+  fetch_jars "$here" "$work"
+  for node in "${!ports[@]}"; do
+    reserve_port controller
+    controllers+=("$controller")
+    voters+=("$((node + 1))@127.0.0.1:$controller")
+  done
+  for node in $(seq "${#ports[@]}"); do
+    mkdir -p "$1/$node"
+    (IFS=,; cat "${3:-/dev/null}"; echo "node.id=$node"; echo "controller.quorum.voters=${voters[*]}") >"$1/$node/node.properties"
+    # No node serves before it has a quorum.
+    start "$1/$node" "${ports[node - 1]}" "$1/$node/node.properties" "${controllers[node - 1]}" &
+    starts+=($!)
+  done
+  for node in "${starts[@]}"; do
+    wait "$node"
+  done
+}
+
+# Without a quorum, the last node would wait for its controlled shutdown to time out.
+stop_cluster() {
+  local node
+  for node in "$1"/[1-9]; do
+    if running "$node" && [[ $(ps -ww -o args= -p "$(<"$node/pid")") == *kafka.Kafka* ]]; then
+      kill -9 "$(<"$node/pid")"
+    fi
+    rm -f "$node/pid"
+  done
 }
 
 launch() {
@@ -132,8 +165,8 @@ stop() {
 }
 
 case "${1:-}" in
-  start) [[ $# -eq 3 || $# -eq 4 ]] || usage; start "${@:2}" ;;
-  stop) [[ $# -eq 2 ]] || usage; stop "$2" ;;
+  start) [[ $# -eq 3 || $# -eq 4 ]] || usage; if [[ $3 == *,* ]]; then start_cluster "${@:2}"; else start "${@:2}"; fi ;;
+  stop) [[ $# -eq 2 ]] || usage; stop "$2"; stop_cluster "$2" ;;
   jars) [[ $# -eq 1 ]] || usage; fetch_jars "$here" "$work"; echo "$work/jars" ;;
   *) usage ;;
 esac

@@ -23,6 +23,7 @@ MOST_EXPOSURE = "20"
 KUBERNETES = "1.34"
 
 sys.path.insert(0, str(HERE))
+import engine  # noqa: E402
 from dockerfiles import parse  # noqa: E402
 from images import TARGETS  # noqa: E402
 from mounts import Failed  # noqa: E402
@@ -47,6 +48,11 @@ def main(binary, *names):
     for page in sorted(set(EXAMPLES.glob("*/README.md")) - {EXAMPLES / "testcontainers/README.md", EXAMPLES / "workers/README.md"}):
         beside = [HERE / "datahub" / "compose.yaml"] if page.parent.name == "drop-in-datahub" else []
         checks[f"examples/{page.parent.name}"] = lambda page=page, beside=beside: natively("stories.py", page, "", *beside)
+    if engine.is_available():
+        checks["engine/images"] = engine.build_images
+        checks.update({f"engine/{page.relative_to(TOP)}": lambda page=page: engine.run_page(page) for page in engine.PAGES})
+    else:
+        print("no container engine is available; the examples run only on the substitute")
     assemble(*TARGETS.values())
     failures = 0
     chosen = [name for name in checks if not names or name.startswith(names)]

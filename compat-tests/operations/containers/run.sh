@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Tests docker/ and examples/ on a machine without a container engine. Their files are validated by the parsers of Docker,
 # Kubernetes and systemd, and their commands run as written. The gateway's images are assembled from docker/Dockerfile;
-# programs of this machine replace the other images.
+# programs of this machine replace the other images. If Docker is running, engine.py also builds the images and runs the
+# examples there.
 #
 #   run.sh build
 #   run.sh test BINARY [NAME...]   all checks, or those whose names start with a NAME

@@ -12,11 +12,14 @@ from container import HOME, Container
 from dockerfiles import parse
 
 BLOCKS = Path(__file__).resolve().with_name("blocks")
-KAFKA_IMAGE = re.compile(r"(?<=image: )(apache/kafka|bitnami/kafka|wurstmeister/kafka|confluentinc/(cp-kafka|confluent-local)):\S+")
+KAFKA_IMAGE = re.compile(
+    r"(?<=image: )((apache|bitnami|wurstmeister|debezium|strimzi)/kafka|confluentinc/(cp-kafka|confluent-local)|redpandadata/redpanda):\S+")
+
+NOT_BROKERS = ("zookeeper", "controller")
 
 
 class Block:
-    """Every service with a health check is a broker. A service named `init` must exit with code 0.
+    """Every service with a health check is a broker, except for NOT_BROKERS. A service named `init` must exit with code 0.
 
     `more_files` are Compose files that add to compose.yaml, for the blocks that need more than a new image.
     """
@@ -33,7 +36,7 @@ class Block:
         # The network that the client's container joins.
         self.project["networks"]["default"]["name"] = "test"
         self.services: dict[str, Any] = self.project["services"]
-        self.brokers = [Container(name) for name, service in self.services.items() if "healthcheck" in service]
+        self.brokers = [Container(name) for name, service in self.services.items() if "healthcheck" in service and name not in NOT_BROKERS]
         assert self.brokers and all(self.services[each.name]["image"] == standalone.IMAGE for each in self.brokers)
 
     def up(self, *clients: Client) -> "Block":
@@ -54,7 +57,8 @@ class Block:
         for broker in self.brokers:
             variables = [f"{name}={value}" for name, value in broker.facts["environment"].items()]
             files = [path.read_text() for path in (HOME / "project").rglob("server.properties")]
-            advertised = re.search(r"advertised.listeners *=.*", "\n".join(variables + files), re.IGNORECASE)
+            settings = "\n".join([*variables, *files, *broker.facts["command"]])
+            advertised = re.search(r"advertised.listeners *=.*|--advertise-kafka-addr.*", settings, re.IGNORECASE)
             count += advertised[0].count("://") if advertised else 1
         return count
 

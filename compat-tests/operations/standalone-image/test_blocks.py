@@ -158,6 +158,31 @@ def test_wurstmeister_commands() -> None:
     block.stop()
 
 
+def test_redpanda() -> None:
+    host = Client("localhost:19092")
+    block = Block("redpanda").up(host, Client("redpanda:9092"))
+    assert (host.partition_count("chat"), host.partition_count("events")) == (5, 3)
+    assert block.execute("echo hello | rpk topic produce chat >/dev/null && rpk topic consume chat -n 1 -f %v") == "hello"
+    for port in (8081, 18081):
+        assert block.execute(f"cub sr-ready redpanda {port} 10 && wget -qO- redpanda:{port}/subjects") == "[]"
+    assert block.execute("find /var/lib/redpanda/data -name PG_VERSION")
+    block.stop()
+
+
+def test_debezium() -> None:
+    block = Block("debezium")
+    docker.start(block.project, "kafka")
+    client = Client(f"{block.brokers[0].facts['address']}:9092")
+    block.up(client)
+    assert client.brokers() == {4: client.address} and client.partition_count("customers") == 2
+    assert block.execute("find /kafka/data -name PG_VERSION")
+    block.stop()
+
+
+def test_strimzi() -> None:
+    Block("strimzi").up(Client("kafka:9092")).stop()
+
+
 def test_three_brokers() -> None:
     separate = Block("three-brokers")
     for broker in separate.brokers:

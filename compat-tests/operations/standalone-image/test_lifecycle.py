@@ -29,7 +29,7 @@ def postgres_user_ids(container: Container) -> set[str]:
 def test_sigterm() -> None:
     """The gateway is PID 1, shuts PostgreSQL down cleanly, and a new container finds the records in the volume."""
     container = start(mounts=[("data", DATA, False)])
-    assert execute(container, "ps", "-p", "1", "-o", "uid=,args=").split() == ["1000", "pgqueue-gateway", "standalone"]
+    assert execute(container, "ps", "-p", "1", "-o", "uid=,args=").split() == ["1000", "kafka.Kafka/pgqueue-gateway", "standalone"]
     execute(container, "pgqueue-gateway", "health")
     value = CLIENT.produce()
     standalone.stop(container)
@@ -105,6 +105,58 @@ def test_existing_kafka_volume() -> None:
     assert CLIENT.consume() == [value]
     standalone.stop(container)
     assert {path: path.read_text() for path in files} == files
+
+
+def test_volumes_of_other_images() -> None:
+    """Without KAFKA_LOG_DIRS, or with it, the records outlive the container."""
+    paths = ("/tmp/kafka-logs", "/tmp/kraft-combined-logs", "/kafka/data", "/var/lib/kafka")
+    named = {**ENVIRONMENT, "KAFKA_LOG_DIRS": paths[1]}
+    for number, (path, environment) in enumerate([*((path, ENVIRONMENT) for path in paths), (paths[1], named)]):
+        values = []
+        for _ in range(2):
+            container = start(mounts=[(f"volume-{number}", path, False)], environment=environment)
+            values.append(CLIENT.produce())
+            assert CLIENT.consume() == values, path
+            standalone.stop(container)
+            container.remove()
+
+
+def test_data_beside_a_new_volume() -> None:
+    """Earlier releases ignored such a volume, and used the default directory."""
+    container = start(mounts=[("old", DATA, False)])
+    value = CLIENT.produce()
+    standalone.stop(container)
+    container.remove()
+    container = start(mounts=[("old", DATA, False), ("new", "/tmp/kafka-logs", False)])
+    assert CLIENT.consume() == [value]
+    standalone.stop(container)
+
+
+def test_volume_of_bitnami() -> None:
+    directory = HOME / "bind-mount"
+    (directory / "data").mkdir(parents=True)
+    (directory / "data/meta.properties").write_text("version=1\n")
+    subprocess.run(f"chmod 775 {directory} && chown -R 1001:0 {directory}/data", shell=True, check=True)
+    container = start(mounts=[(directory, "/bitnami/kafka", False)])
+    CLIENT.assert_served()
+    assert list(directory.rglob("PG_VERSION"))
+    standalone.stop(container)
+
+
+def test_read_only_root() -> None:
+    container = start(read_only=True, tmpfs=["/tmp"])
+    CLIENT.assert_served()
+    execute(container, "bash", "/opt/kafka/bin/kafka-topics.sh", "--bootstrap-server", "kafka:9092", "--list")
+    standalone.stop(container)
+
+
+def test_process_limit() -> None:
+    """The limit counts the threads of all containers with this user ID."""
+    container = standalone.create(environment=ENVIRONMENT, user="23456:0")
+    standalone.start(container, ["bash", "-c", "ulimit -u 64 && exec /etc/kafka/docker/run"])
+    CLIENT.assert_served()
+    execute(container, "kafka-console-consumer", "--bootstrap-server=kafka:9092", "--topic=events", "--from-beginning", "--max-messages=1")
+    standalone.stop(container)
 
 
 def test_psql() -> None:

@@ -10,7 +10,7 @@ from standalone import run_to_exit
 
 MOUNTED = "/mnt/shared/config/server.properties"
 TOOLS = ("kafka-topics", "kafka-console-producer", "kafka-console-consumer", "kafka-consumer-groups", "kafka-configs",
-         "kafka-broker-api-versions", "kafka-cluster")
+         "kafka-broker-api-versions", "kafka-cluster", "kafka-metadata-quorum", "kafka-delete-records", "kafka-console-share-consumer")
 
 
 def properties(name: str, text: str, mode: int = 0o644) -> Path:
@@ -24,7 +24,7 @@ def test_tool_paths() -> None:
     container = standalone.create()
     for tool in TOOLS:
         paths = f"{{/usr/bin/,/opt/kafka/bin/,/opt/bitnami/kafka/bin/,}}{tool}{{,.sh}}"
-        count_options = f"for path in {paths}; do $path --help 2>&1 | grep -c -e --bootstrap-server; done"
+        count_options = f"for path in {paths}; do bash $path --help 2>&1 | grep -c -e --bootstrap-server; done"
         _, output = run_to_exit(container, ["bash", "-c", count_options])
         assert len(output.split()) == 8 and "0" not in output.split(), (tool, output)
 
@@ -74,6 +74,9 @@ def test_failing_command_variable() -> None:
 def test_unsupported_security_setting() -> None:
     status, output = run_to_exit(standalone.create(environment={"KAFKA_AUTHORIZER_CLASS_NAME": "com.example.Authorizer"}))
     assert status == 2 and "com.example.Authorizer" in output, output
+    for number, flags in enumerate(("--set redpanda.enable_sasl=true", "--kafka-addr 0.0.0.0:9092|sasl")):
+        status, output = run_to_exit(standalone.create(f"redpanda-{number}"), ["redpanda", "start", flags])
+        assert status == 2 and "cannot enforce the security setting" in output, output
 
 
 def test_kafka_storage() -> None:

@@ -12,7 +12,7 @@ PREFIX = b"__dlq.errors."
 
 
 def create_topic(peer, prefix, suffix, partitions=1, enabled="true"):
-    creator = Peer(peer.address, prefix + peer.prefix, peer.start)
+    creator = peer.with_prefix(prefix + peer.prefix)
     try:
         return creator.topic(suffix, partitions, errors_deadletterqueue_group_enable=enabled)
     finally:

@@ -1,7 +1,6 @@
 """Seeded random sequences of fetches and acknowledgments by two members on one partition.
 
-Every fetch has room for all released records, because the gateway returns them in the order of their release and Kafka in
-offset order.
+Every fetch has room for all released records, because Kafka's limit on a fetch depends on the batches that contain them.
 """
 
 import os

@@ -3,6 +3,7 @@
 
 import argparse
 import contextlib
+import functools
 import importlib
 import itertools
 import re
@@ -13,9 +14,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import batch
-from deliberate import DELIBERATE
+from cluster import ClusterPeer
+from deliberate import DELIBERATE, DELIBERATE_IN_CLUSTER
 from peer import Peer
-from harness.gateway import dev_gateway
+from harness.gateway import dev_cluster, dev_gateway
 
 MODULES = (
     "cases_admin", "cases_configs", "cases_partitions", "cases_produce", "cases_fetch", "cases_groups", "cases_transactions",
@@ -43,8 +45,8 @@ def gateway_options():
     return [*options, "--group-consumer-waiting-heartbeat-interval-ms=0"]
 
 
-def cases():
-    for module in MODULES:
+def cases(modules):
+    for module in modules:
         for name, case in vars(importlib.import_module(module)).items():
             if name.startswith("case_"):
                 yield name[len("case_") :], case
@@ -133,7 +135,7 @@ class Comparison:
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument(
-        "kafka", type=address, metavar="HOST:PORT", help="an Apache Kafka with broker.properties"
+        "kafka", metavar="HOST:PORT[,...]", help="an Apache Kafka with broker.properties, or nodes 1, 2 and 3 of a cluster"
     )
     which = parser.add_mutually_exclusive_group(required=True)
     which.add_argument("--gateway", metavar="BINARY", help="start `BINARY dev`, with data of its own")
@@ -141,31 +143,37 @@ def main():
     parser.add_argument("--log", default="gateway.log", help="what the gateway writes (%(default)s)")
     parser.add_argument("cases", nargs="*", help="only those whose names begin so")
     options = parser.parse_args()
+    brokers = [address(text) for text in options.kafka.split(",")]
     with contextlib.ExitStack() as stack:
+        if len(brokers) > 1:
+            gateways = [address(one.kafka) for one in stack.enter_context(dev_cluster(options.gateway, options.log, gateway_options()))]
+            sides = [functools.partial(ClusterPeer, dict(enumerate(nodes, 1)), nodes is brokers) for nodes in (brokers, gateways)]
+            return compare(sides, tuple(options.cases), ("cases_cluster", *MODULES), {**DELIBERATE, **DELIBERATE_IN_CLUSTER})
         where = options.at
         if where is None:
             gateway, _ = stack.enter_context(dev_gateway(options.gateway, options.log, gateway_options()))
             where = address(gateway.kafka)
-        return compare(options.kafka, where, tuple(options.cases))
+        return compare([functools.partial(Peer, server) for server in (brokers[0], where)], tuple(options.cases), MODULES, DELIBERATE)
 
 
-def compare(kafka, gateway, wanted):
-    comparison = Comparison()
+def compare(sides, wanted, modules, rules):
+    """Each side creates a peer from a prefix and a time."""
+    comparison = Comparison(rules)
 
     def start(name, case):
         prefix = f"d{batch.START % 100_000_000}-{name.replace('_', '-')}"
         now = int(time.time() * 1000)
-        peers = [Peer(where, prefix, now) for where in (kafka, gateway)]
+        peers = [side(prefix, now) for side in sides]
         # Group cases spend most of their time waiting for the server.
         return name, *observe(case, peers, concurrently=name.startswith(("consumer_", "share_")))
 
-    selected = [(name, case) for name, case in cases() if not wanted or name.startswith(wanted)]
+    selected = [(name, case) for name, case in cases(modules) if not wanted or name.startswith(wanted)]
     for is_share, section in itertools.groupby(selected, key=lambda entry: entry[0].startswith("share_")):
         with ThreadPoolExecutor(SHARE_JOBS if is_share else 1) as pool:
             for result in pool.map(start, *zip(*section)):
                 comparison.report(*result)
     if not wanted:
-        for rule in sorted(comparison.unused):
+        for rule in sorted(comparison.unused if rules is DELIBERATE else comparison.unused - {*DELIBERATE}):
             print(f"FAIL  deliberate.py: nothing differs any more at {rule}")
             comparison.failed += 1
     print(f"{comparison.deliberate} deliberate differences")

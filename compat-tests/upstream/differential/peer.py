@@ -225,6 +225,12 @@ class Peer:
     def name_of(self, suffix):
         return f"{self.prefix}-{suffix}"
 
+    def with_prefix(self, prefix):
+        return Peer(self.address, prefix, self.start)
+
+    def placement(self, partitions):
+        return {"NumPartitions": partitions, "ReplicationFactor": 1}
+
     def topic(self, suffix, partitions=1, **configs):
         """Makes a topic and waits until it can be used."""
         name = self.name_of(suffix)
@@ -235,8 +241,7 @@ class Peer:
                 "Topics": [
                     {
                         "Name": name,
-                        "NumPartitions": partitions,
-                        "ReplicationFactor": 1,
+                        **self.placement(partitions),
                         "Configs": [
                             {"Name": key.replace("_", "."), "Value": value} for key, value in configs.items()
                         ],

@@ -33,6 +33,7 @@ final class Tools {
         Map.entry("kafka-configs", "ConfigCommand"),
         Map.entry("kafka-console-consumer", "consumer.ConsoleConsumer"),
         Map.entry("kafka-console-producer", "ConsoleProducer"),
+        Map.entry("kafka-console-share-consumer", "consumer.ConsoleShareConsumer"),
         Map.entry("kafka-consumer-groups", "consumer.group.ConsumerGroupCommand"),
         Map.entry("kafka-consumer-perf-test", "ConsumerPerformance"),
         Map.entry("kafka-delete-records", "DeleteRecordsCommand"),
@@ -61,6 +62,8 @@ final class Tools {
         List.of("org.apache.kafka.common.utils.internals.Exit", "org.apache.kafka.common.utils.Exit");
 
     private static final Pattern WORD = Pattern.compile("'([^']*)'|(\\S+)");
+    /** In a cluster, the next command may reach a node that has not yet applied such a change. */
+    private static final Pattern CHANGE = Pattern.compile("^kafka-(topics|configs|client-metrics) --(create|alter|delete) ");
     private static final PrintStream TRANSCRIPT = System.out;
 
     /** They need a JVM of their own: they tell the rest when it ends, or end it where an argument is wrong. */
@@ -129,6 +132,9 @@ final class Tools {
             TRANSCRIPT.println();
         }
         TRANSCRIPT.println("exit " + said.status);
+        if (said.status == 0 && CHANGE.matcher(command).find()) {
+            Thread.sleep(Long.getLong("propagation.ms", 0));
+        }
         return said;
     }
 

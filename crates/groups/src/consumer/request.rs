@@ -56,7 +56,7 @@ impl ConsumerHeartbeatRequest {
         match &self.assignor {
             Some(name) if !assignors.iter().any(|assignor| assignor.name() == name) => {
                 let names: Vec<&str> = assignors.iter().map(|assignor| assignor.name()).collect();
-                let message = format!("The assignor {name} is not supported; use one of: {}.", names.join(", "));
+                let message = format!("ServerAssignor {name} is not supported. Supported assignors: {}.", names.join(", "));
                 Err(Rejection::new(GroupError::UnsupportedAssignor, message))
             }
             _ => Ok(()),
@@ -82,7 +82,7 @@ impl ConsumerHeartbeatRequest {
             // ConsumerGroupDescribe returns these strings, and Kafka's clients cannot read longer ones.
             (strings.any(|text| text.len() > i16::MAX as usize), "An ID or topic name is longer than 32,767 bytes."),
             (is_blank(&self.member_id), "The member ID must not be empty."),
-            (is_blank(group_id), "The group ID must not be empty."),
+            (is_blank(group_id), "GroupId can't be empty."),
             (self.instance_id.as_deref().is_some_and(is_blank), "The instance ID must not be empty."),
             (self.rack_id.as_deref().is_some_and(is_blank), "The rack ID must not be empty."),
             (is_join && self.rebalance_timeout_ms.is_none(), "A joining member must send its rebalance timeout."),

@@ -51,7 +51,7 @@ impl ShareHeartbeatRequest {
                 strings.any(|text| text.len() > i16::MAX as usize),
                 "A rack ID or topic name is longer than 32,767 bytes.",
             ),
-            (is_blank(group_id), "The group ID must not be empty."),
+            (is_blank(group_id), "GroupId can't be empty."),
             (self.rack_id.as_deref().is_some_and(is_blank), "The rack ID must not be empty."),
             (
                 self.member_epoch == Self::JOIN && self.topic_names.as_ref().is_none_or(BTreeSet::is_empty),

@@ -1,4 +1,4 @@
-//! The records of `__consumer_offsets`, which are derived from the offsets and groups while a client reads them (storage.md D22).
+//! The records of `__consumer_offsets`, which are derived from the offsets and groups while a client reads them (storage.md D23).
 
 use std::{
     collections::BTreeMap,

@@ -8,10 +8,13 @@ services:
       KAFKA_LISTENERS: CONTROLLER://:9093
       KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
       KAFKA_CONTROLLER_QUORUM_VOTERS: 1@controller:9093
+    healthcheck:
+      test: nc -z localhost 9093 && kafka-metadata-quorum.sh --bootstrap-controller localhost:9093 describe --status
 
   kafka:
     image: apache/kafka:4.1.0
-    depends_on: [controller]
+    depends_on:
+      controller: {condition: service_healthy}
     environment:
       KAFKA_NODE_ID: 2
       KAFKA_PROCESS_ROLES: broker
