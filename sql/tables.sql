@@ -77,6 +77,7 @@ CREATE TABLE queue.metadata_queue_kafka_cluster (
     recovery_id uuid,
     recovery_epoch integer NOT NULL DEFAULT 0,
     gateway_stopped_at timestamptz,
+    leader_slots integer[] NOT NULL DEFAULT '{}'::integer[],
     PRIMARY KEY (only_row),
     CHECK (leader_epoch >= 0),
     CHECK (only_row)
@@ -208,6 +209,21 @@ CREATE TABLE queue.metadata_queue_kafka_node (
     CHECK (node_id >= 0),
     CHECK (port >= 1 AND port <= 65535)
 ) WITH (fillfactor=25);
+
+CREATE TABLE queue.metadata_queue_kafka_offsets_topic (
+    log_offset bigint NOT NULL,
+    written_at timestamptz NOT NULL,
+    consumer_group text NOT NULL,
+    topic_name text NOT NULL,
+    partition_id integer NOT NULL,
+    is_tombstone boolean NOT NULL,
+    committed bigint,
+    leader_epoch integer,
+    metadata text,
+    changed_at timestamptz,
+    group_state bytea,
+    PRIMARY KEY (log_offset)
+) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.2);
 
 CREATE TABLE queue.metadata_queue_kafka_origin (
     only_row boolean NOT NULL DEFAULT true,

@@ -19,6 +19,8 @@ class Suite(NamedTuple):
 
 
 SUITES = (
+    Suite("Apache Kafka", "compat-tests/upstream/apache-kafka",
+          "compat-tests/upstream/apache-kafka/core-4.4/pom.xml", r"kafka_2.13</artifactId><version>([\d.]+)", r"(?<=`)test[A-Z]\w+"),
     Suite("librdkafka", "compat-tests/upstream/librdkafka",
           "Cargo.lock", r'name = "rdkafka-sys"\nversion = "[\d.]+\+([\d.]+)"', r"\b\d{4}\b"),
     Suite("franz-go", "compat-tests/upstream/franz-go",

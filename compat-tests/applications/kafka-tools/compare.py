@@ -87,6 +87,8 @@ def normal(text, servers):
         text = re.sub(pattern, instead, text)
     # The tool prints a hash table, whose order depends on the total number of configuration entries.
     text = re.sub(r"(?<=\tConfigs: )\S+", lambda configs: ",".join(sorted(re.split(r",(?=[\w.]+=)", configs[0]))), text)
+    if text.startswith("Quota configs for "):
+        text = "\n".join(sorted(text.splitlines()))
     lines = [re.sub(r" +", " ", line).rstrip() for line in text.splitlines() if not re.match(r"\s+(at|\.\.\.) ", line)]
     tables = [list(table) for _, table in itertools.groupby(lines, key=bool)]
     return [line for table in tables for line in (rows(table) if table[0].startswith("GROUP ") else table)]

@@ -53,4 +53,7 @@ ELSE = {
 
 #: The further differences between three gateways and three brokers.
 IN_CLUSTER = {
+    r"^kafka-log-dirs --describe --broker-list 1 ": "node 1 leads another partition",
+    r"^kafka-reassign-partitions --(execute|verify) .*(same|directory).json": "these move a partition to node 1, which a gateway rejects",
+    r"^kafka-broker-api-versions: .SERVER \(id: ": "the order of a hash table",
 }

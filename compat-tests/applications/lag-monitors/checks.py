@@ -47,9 +47,13 @@ def get(url: str) -> str:
         return ""
 
 
-def accepts(port: int) -> bool:
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
+def zookeeper_serves(port: int) -> bool:
+    try:
+        with socket.create_connection(("127.0.0.1", port), timeout=5) as probe:
+            probe.sendall(b"srvr")
+            return b"Mode:" in probe.makefile("rb").read()
+    except OSError:
+        return False
 
 
 def burrow(cluster: Cluster, directory: Path) -> None:
@@ -67,8 +71,8 @@ def burrow(cluster: Cluster, directory: Path) -> None:
     def status() -> Any:
         return json.loads(get(f"{url}/billing/lag") or "{}").get("status", {})
 
-    with (Process("ZooKeeper", java, cluster.work / "zookeeper.log", lambda: accepts(port)),
-          Process("Burrow", [cluster.work / "usr/bin/burrow", "--config-dir", directory], cluster.work / "burrow.log",
+    with (Process("ZooKeeper", java, cluster.work / "zookeeper.log", lambda: zookeeper_serves(port)),
+          Process("Burrow", [cluster.work / "usr/bin/Burrow", "--config-dir", directory], cluster.work / "burrow.log",
                   lambda: responds(url), directory=directory)):
         for offset in (4, 7):
             cluster.commit("billing", offset)

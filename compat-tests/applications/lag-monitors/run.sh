@@ -16,7 +16,7 @@ build() {
   fetch_jars "$here" "$work"
   "$here/../kafka-tools/run.sh" build
   # Installing the package would also start Burrow as a service.
-  [[ -x $work/usr/bin/burrow ]] || (cd "$work" && apt-get download -q burrow && dpkg --extract burrow_*.deb .)
+  [[ -x $work/usr/bin/Burrow ]] || (cd "$work" && apt-get download -q burrow && dpkg --extract burrow_*.deb .)
   [[ -n ${KMINION-} || -x $work/kminion ]] || GOBIN=$work go install github.com/cloudhut/kminion/v2@v2.3.5 ||
     echo "cannot install kminion; its checks will not run unless KMINION is set" >&2
 }

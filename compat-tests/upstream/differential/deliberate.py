@@ -105,6 +105,7 @@ DELIBERATE = {
     r"^share_offsets_alter: .* (alter offsets|altering) to -1": "INVALID_REQUEST; Kafka removes the offset",
     r"^share_dead_letters: copy .*\.own headers$": "a copy keeps the record's headers, so that a redrive restores them",
     # frames
+    r"^versions_out_of_range: ListOffsets 0$": "served for Burrow, as in Kafka 3",
     r"^odd_frames: (client id -2|Metadata 1 array of -2|Metadata 1 name no text)": "malformed: the connection closes",
     r"^odd_frames: Metadata 1 name null": "INVALID_REQUEST; Kafka closes the connection",
     r"^odd_frames: (only a key|length 1|garbage)": "too small for a header, or an unknown API key: the connection closes immediately",

@@ -6,6 +6,7 @@ use kafka_protocol::protocol::Encodable;
 use thiserror::Error;
 
 use crate::by_id;
+use crate::list_offsets_v0::{self, is_list_offsets_v0};
 use crate::messages::{RequestKind, ResponseKind, TopicName};
 use crate::shape::{self, Malformed};
 
@@ -45,6 +46,9 @@ pub struct EncodeError {
 /// # Errors
 /// [`DecodeError`]; after `Malformed` and `Invalid` the connection should end, as Kafka ends it.
 pub fn decode_request(api_key: i16, api_version: i16, body: Bytes) -> Result<RequestKind, DecodeError> {
+    if is_list_offsets_v0(api_key, api_version) {
+        return decode_request(api_key, 1, list_offsets_v0::upgrade_request(&body)?);
+    }
     let shape = shape::of(api_key).ok_or(DecodeError::UnknownApi(api_key))?;
     if !shape.has_version(api_version) {
         return Err(DecodeError::UnknownVersion { api_key, api_version });
@@ -97,7 +101,10 @@ pub fn encode_response(
     if header >= 1 {
         frame.put_u8(0);
     }
-    response.encode(&mut frame, api_version).map_err(|e| failed(format!("{e:#}")))?;
+    match response {
+        ResponseKind::ListOffsets(offsets) if api_version == 0 => list_offsets_v0::encode_response(offsets, &mut frame),
+        _ => response.encode(&mut frame, api_version).map_err(|e| failed(format!("{e:#}")))?,
+    }
     finish_frame(frame).map_err(failed)
 }
 

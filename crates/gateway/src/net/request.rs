@@ -47,7 +47,7 @@ pub(crate) enum Reply {
 
 impl Api {
     pub fn serves(&self, version: i16) -> bool {
-        (self.served_min..=self.max).contains(&version)
+        (self.served_min..=self.max).contains(&version) || wire::is_list_offsets_v0(self.key, version)
     }
 
     pub fn is_two_phase(&self) -> bool {

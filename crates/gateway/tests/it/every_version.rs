@@ -70,7 +70,9 @@ async fn a_client_above_its_quota_is_answered_in_every_version() {
 async fn advertised_versions_that_are_not_served_close_the_connection() {
     let gateway = TestGateway::start().await;
     for api in APIS.iter().filter(|api| api.key != ApiKey::ApiVersions as i16) {
-        for version in [-1, api.served_min - 1, api.max + 1, i16::MAX] {
+        for version in
+            [-1, api.served_min - 1, api.max + 1, i16::MAX].into_iter().filter(|version| !api.serves(*version))
+        {
             let mut client = gateway.client().await;
             let mut frame = vec![0, 0, 0, 10];
             frame.extend(api.key.to_be_bytes());

@@ -144,3 +144,17 @@ async fn the_topic_is_read_only() {
     ];
     assert_eq!(codes, [17; 3]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn burrow_gets_log_end_offsets_in_version_0() {
+    let gateway = TestGateway::start().await;
+    let mut client = gateway.client().await;
+    client.call(12, metadata("t")).await;
+    client.call(9, produce("t", -1, batch(b"value"))).await;
+    // The latest offset of partitions 0 and 9.
+    let request =
+        "ffffffff 00000001 000174 00000002 00000000 ffffffffffffffff 00000001 00000009 ffffffffffffffff 00000001";
+    client.send_bytes(&testkit::frame(2, 0, &hex::decode(request.replace(' ', "")).unwrap())).await.unwrap();
+    let expected = "00000001 000174 00000002 00000000 0000 00000001 0000000000000001 00000009 0003 00000000";
+    assert_eq!(hex::encode(&client.receive_frame().await.unwrap().unwrap()[4..]), expected.replace(' ', ""));
+}

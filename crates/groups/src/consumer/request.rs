@@ -56,7 +56,8 @@ impl ConsumerHeartbeatRequest {
         match &self.assignor {
             Some(name) if !assignors.iter().any(|assignor| assignor.name() == name) => {
                 let names: Vec<&str> = assignors.iter().map(|assignor| assignor.name()).collect();
-                let message = format!("ServerAssignor {name} is not supported. Supported assignors: {}.", names.join(", "));
+                let message =
+                    format!("ServerAssignor {name} is not supported. Supported assignors: {}.", names.join(", "));
                 Err(Rejection::new(GroupError::UnsupportedAssignor, message))
             }
             _ => Ok(()),

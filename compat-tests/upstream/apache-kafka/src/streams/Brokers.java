@@ -9,6 +9,7 @@ import java.util.Properties;
 import java.util.Set;
 import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.test.TestUtils;
 
 /** Implements the methods of the Streams tests' embedded cluster that streams.replacements replaces. */
 public final class Brokers {
@@ -37,11 +38,15 @@ public final class Brokers {
         Database.drop();
     }
 
-    /** The tests expect the offsets topic, which Metadata lists only after a client has read it. */
     public static Set<String> topics() {
-        Set<String> topics = new HashSet<>(GATEWAYS.get(0).withAdmin(admin -> admin.listTopics().names().get()));
-        topics.add("__consumer_offsets");
-        return topics;
+        return new HashSet<>(GATEWAYS.get(0).withAdmin(admin -> admin.listTopics().names().get()));
+    }
+
+    /** The tests also expect the offsets topic, which Metadata lists only after a client has read it. */
+    public static void waitForTopics(long timeoutMs, String[] names) throws InterruptedException {
+        Set<String> expected = new HashSet<>(List.of(names));
+        expected.remove("__consumer_offsets");
+        TestUtils.waitForCondition(() -> topics().equals(expected), timeoutMs, () -> topics() + " instead of " + expected);
     }
 
     public static Properties topicOverrides(String topic) {

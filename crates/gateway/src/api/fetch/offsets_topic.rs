@@ -1,5 +1,5 @@
 //! Reads `__consumer_offsets`, and encodes its records as Kafka's `OffsetCommitKey`, `OffsetCommitValue`, `GroupMetadataKey` and
-//! `GroupMetadataValue`. It uses the oldest versions that have all fields, which more lag monitors can decode.
+//! `GroupMetadataValue`. It uses the oldest versions that have the needed fields, because older lag monitors decode no others.
 
 use bytes::{BufMut, Bytes};
 use groups::{StoredClassicMember, StoredGroup};
@@ -9,7 +9,7 @@ use wire::batch::{BatchBuilder, TimestampType};
 const OFFSET_KEY_VERSION: i16 = 1;
 const GROUP_KEY_VERSION: i16 = 2;
 const OFFSET_VALUE_VERSION: i16 = 3;
-const GROUP_VALUE_VERSION: i16 = 2;
+const GROUP_VALUE_VERSION: i16 = 1;
 const GROUP_VALUE_VERSION_WITH_INSTANCE_IDS: i16 = 3;
 
 /// Returns the log's bounds and one batch; `None` if `offset` is out of range. An offset below the log start is from before a
@@ -82,7 +82,9 @@ fn put_group(bytes: &mut Vec<u8>, value: &OffsetsValue, group: Option<StoredGrou
     bytes.put_i32(value.committed as i32);
     put_string(bytes, protocol);
     put_string(bytes, classic.and_then(|group| group.leader.as_deref()));
-    bytes.put_i64(value.changed_at);
+    if has_instance_ids {
+        bytes.put_i64(value.changed_at);
+    }
     bytes.put_i32(members.len() as i32);
     for member in members {
         put_member(bytes, member, protocol, has_instance_ids);
