@@ -75,6 +75,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - run: sudo apt-get update -q && sudo apt-get install -y -q kcat
       - run: python3 compat-tests/operations/containers/engine.py
 
   advisories:

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
-from typing import Any, Callable
+from typing import Callable
 
 from harness.gateway import dev_cluster
 from harness.ports import free_address, free_port
@@ -47,6 +47,11 @@ def get(url: str) -> str:
         return ""
 
 
+def wait_for_matches(url: str, pattern: str, count: int, server: Process) -> None:
+    wait_for(lambda: f"{count} of {pattern} in {get(url)[:2000]}", lambda: len(re.findall(pattern, get(url))) == count,
+             interval=0.2, check=server.check_running)
+
+
 def zookeeper_serves(port: int) -> bool:
     try:
         with socket.create_connection(("127.0.0.1", port), timeout=5) as probe:
@@ -58,29 +63,24 @@ def zookeeper_serves(port: int) -> bool:
 
 def burrow(cluster: Cluster, directory: Path) -> None:
     port, address = free_port(), free_address()
-    (directory / "zoo.cfg").write_text(f"dataDir={directory}/zoo\nclientPortAddress=127.0.0.1\nclientPort={port}\nadmin.enableServer=false\n")
+    (directory / "zoo.cfg").write_text(f"dataDir=zoo\nclientPortAddress=127.0.0.1\nclientPort={port}\nadmin.enableServer=false\n")
     source = f'class-name="kafka"\nclient-profile="client"\nservers={json.dumps(cluster.servers)}'
     (directory / "burrow.toml").write_text(
         f'[zookeeper]\nservers=["127.0.0.1:{port}"]\n[httpserver.default]\naddress="{address}"\n'
         '[client-profile.client]\nkafka-version="2.1.0"\n[storage.default]\nclass-name="inmemory"\nmin-distance=0\n'
         '[evaluator.default]\nclass-name="caching"\nexpire-cache=1\n'
         f'[cluster.local]\n{source}\noffset-refresh=1\n[consumer.local]\n{source}\ncluster="local"\n')
-    java = ["java", "-Xmx128m", "-cp", f"{cluster.work}/jars/*", "org.apache.zookeeper.server.ZooKeeperServerMain", str(directory / "zoo.cfg")]
+    java = ["java", "-Xmx128m", "-cp", f"{cluster.work}/jars/*", "org.apache.zookeeper.server.ZooKeeperServerMain", "zoo.cfg"]
     url = f"http://{address}/v3/kafka/local/consumer"
-
-    def status() -> Any:
-        return json.loads(get(f"{url}/billing/lag") or "{}").get("status", {})
-
-    with (Process("ZooKeeper", java, cluster.work / "zookeeper.log", lambda: zookeeper_serves(port)),
+    with (Process("ZooKeeper", java, cluster.work / "zookeeper.log", lambda: zookeeper_serves(port), directory=directory),
           Process("Burrow", [cluster.work / "usr/bin/Burrow", "--config-dir", directory], cluster.work / "burrow.log",
-                  lambda: responds(url), directory=directory)):
+                  lambda: responds(url), directory=directory) as process):
         for offset in (4, 7):
             cluster.commit("billing", offset)
-            lag = 3 * (10 - offset)
-            wait_for(lambda: f"the lag in {status()}", lambda: status().get("totallag") == lag)  # noqa: B023
+            wait_for_matches(f"{url}/billing/lag", f'"totallag":{3 * (10 - offset)}}}', 1, process)
         with cluster.member("billing"):
-            wait_for(lambda: f"the member in {status()}", lambda: status()["totallag"] == 0 and {
-                (partition["owner"], partition["client_id"]) for partition in status()["partitions"]} == {("/127.0.0.1", "console-consumer")})
+            wait_for_matches(f"{url}/billing/lag", '"totallag":0}', 1, process)
+            wait_for_matches(f"{url}/billing", '"owner":"/127.0.0.1","client_id":"console-consumer"', 3, process)
     errors = [line for line in (cluster.work / "burrow.log").read_text().splitlines() if "failed to decode" in line]
     assert not errors, errors
 
@@ -96,10 +96,8 @@ def kminion(cluster: Cluster, directory: Path) -> None:
         with Process("kminion", [sys.argv[3]], cluster.work / "kminion.log", lambda: responds(url),
                      {"CONFIG_FILEPATH": str(directory / "kminion.yaml")}) as process:
             cluster.commit("shipping", offset)
-            lag = f'kminion_kafka_consumer_group_topic_lag{{group_id="shipping",topic_name="orders"}} {3 * (10 - offset)}\n'
-            wait_for(lag, lambda: lag in get(url), check=process.check_running)  # noqa: B023
-            received = r"(?m)^kminion_end_to_end_messages_received_total\S+ [1-9]"
-            wait_for("a probe through each gateway", lambda: len(re.findall(received, get(url))) == 3, check=process.check_running)  # noqa: B023
+            wait_for_matches(url, f'group_topic_lag{{group_id="shipping",topic_name="orders"}} {3 * (10 - offset)}\n', 1, process)
+            wait_for_matches(url, r"(?m)^kminion_end_to_end_messages_received_total\S+ [1-9]", 3, process)
             process.kill()
 
 

@@ -11,9 +11,9 @@ TOP = Path(__file__).resolve().parents[3]
 #: Not the name of a project that a developer may be running, because its volumes are deleted.
 PROJECT = f"pgqueue-gateway-test-{os.getpid()}"
 #: Each page, and the heading of the section to run. The DataHub example needs a running DataHub.
-PAGES = {
-    TOP / "docs/installation.md": "Docker",
-    **{page: "" for page in sorted(TOP.glob("examples/*/README.md")) if page.parent.name not in {"drop-in-datahub", "testcontainers", "workers"}},
+PAGES = {TOP / "docs/installation.md": "Docker"} | {
+    page: "" for page in sorted(TOP.glob("examples/*/README.md"))
+    if page.parent.name not in {"drop-in-datahub", "testcontainers", "workers"}
 }
 
 

@@ -106,7 +106,8 @@ def main() -> int:
     options = parser.parse_args()
     tests = select(options.names)
     with database_server(options.gateway) as variables, ThreadPoolExecutor(int(os.environ.get("JOBS", "3"))) as pool:
-        statuses = [status for found in pool.map(lambda test: run(test, options.work, options.gateway, variables), tests) for status in found]
+        results = pool.map(lambda test: run(test, options.work, options.gateway, variables), tests)
+        statuses = [status for found in results for status in found]
     print(f"{statuses.count('disabled')} tests are disabled by Apache Kafka")
     print(f"{statuses.count('ok')} passed, {statuses.count('FAIL')} failed")
     return int("FAIL" in statuses)

@@ -3,7 +3,7 @@
 import batch
 from cases_configs import GROUP, SET, change
 from consumer_group import until
-from peer import EXPIRY_MS, Peer, fetch, fetch_partition
+from peer import EXPIRY_MS, fetch, fetch_partition
 from share_group import ShareTopics
 from share_session import ACCEPT, GAP, REJECT, RELEASE, open_sessions
 
