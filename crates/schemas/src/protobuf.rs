@@ -163,6 +163,7 @@ fn descriptor_to_text(base64: &str, dependencies: &[Dependency<'_>]) -> Result<S
 fn serialize(mut file: File) -> Result<Vec<u8>, InvalidSchema> {
     file.name = FILE_NAME.to_owned();
     options::remove_uninterpreted(&mut file)?;
+    editions::separate_option_imports(&mut file);
     file.for_each_scope_mut(&mut |scope| {
         for field in scope.fields.iter_mut().chain(scope.extensions) {
             field.json_name = Some(field.json_name.take().unwrap_or_else(|| field.default_json_name()));

@@ -107,6 +107,7 @@ impl Patterns {
             }),
             Err(_) if self.cost > COMPILE_BUDGET => Err(Failure::TooLarge),
             Err(_) if !is_balanced(source) => Err(Failure::Syntax),
+            Err(_) if source.to_ascii_lowercase().contains(r"\ud") => Err(Failure::Unsupported),
             Err(_) if needs_backtracking(source) || !has_valid_syntax(source) => Err(Failure::Unsupported),
             Err(failure) => Err(failure),
         }
@@ -233,6 +234,11 @@ fn backtracking_constructs(source: &str) -> impl Iterator<Item = (usize, u8)> {
 
 /// Counts the characters and classes of a pattern after expanding counted repetitions.
 fn estimate_states(source: &str) -> usize {
+    // With one repetition after an anchor, only its current position is active.
+    let choices = tokens(source).filter(|(_, token)| b"{*+?|".contains(token)).count();
+    if source.starts_with('^') && choices == 1 {
+        return tokens(source).count();
+    }
     let (mut outer, mut total, mut last) = (Vec::new(), 0usize, 0usize);
     for (start, token) in tokens(source) {
         match token {

@@ -10,16 +10,72 @@ use crate::error::InvalidSchema;
 pub(super) fn read(name: &str) -> Option<Result<Source, InvalidSchema>> {
     let allowance = &mut Allowance::default();
     if let Ok(file) = GoogleFileResolver::new().open_file(name) {
-        return Some(Source::from_descriptor(&file.file_descriptor_proto().encode_to_vec(), allowance));
+        return Some(
+            Source::from_descriptor(&file.file_descriptor_proto().encode_to_vec(), allowance).and_then(update_features),
+        );
     }
     let stem = name.strip_suffix(".proto")?;
     let (package, body) = match stem.strip_prefix("google/type/") {
         Some(stem) => ("google.type", google_type(stem)?),
-        // The features of one language do not affect the encoding, so they need no definition.
-        None if stem.starts_with("google/protobuf/") && stem.ends_with("_features") => ("pb", ""),
+        None if stem.starts_with("google/protobuf/") => ("pb", language_features(stem)?),
         None => confluent(stem)?,
     };
     Some(Source::from_text(&format!("syntax = \"proto3\"; package {package}; {body}"), allowance))
+}
+
+/// The library's `descriptor.proto` predates the released editions.
+fn update_features(mut source: Source) -> Result<Source, InvalidSchema> {
+    const CURRENT: &str = "message FeatureSet {
+        optional FieldPresence field_presence = 1; optional EnumType enum_type = 2;
+        optional RepeatedFieldEncoding repeated_field_encoding = 3; optional Utf8Validation utf8_validation = 4;
+        optional MessageEncoding message_encoding = 5; optional JsonFormat json_format = 6;
+        optional EnforceNamingStyle enforce_naming_style = 7;
+        optional VisibilityFeature.DefaultSymbolVisibility default_symbol_visibility = 8;
+        enum FieldPresence { FIELD_PRESENCE_UNKNOWN = 0; EXPLICIT = 1; IMPLICIT = 2; LEGACY_REQUIRED = 3; }
+        enum EnumType { ENUM_TYPE_UNKNOWN = 0; OPEN = 1; CLOSED = 2; }
+        enum RepeatedFieldEncoding { REPEATED_FIELD_ENCODING_UNKNOWN = 0; PACKED = 1; EXPANDED = 2; }
+        enum Utf8Validation { UTF8_VALIDATION_UNKNOWN = 0; VERIFY = 2; NONE = 3; }
+        enum MessageEncoding { MESSAGE_ENCODING_UNKNOWN = 0; LENGTH_PREFIXED = 1; DELIMITED = 2; }
+        enum JsonFormat { JSON_FORMAT_UNKNOWN = 0; ALLOW = 1; LEGACY_BEST_EFFORT = 2; }
+        enum EnforceNamingStyle { ENFORCE_NAMING_STYLE_UNKNOWN = 0; STYLE2024 = 1; STYLE_LEGACY = 2; }
+        message VisibilityFeature { enum DefaultSymbolVisibility { DEFAULT_SYMBOL_VISIBILITY_UNKNOWN = 0;
+            EXPORT_ALL = 1; EXPORT_TOP_LEVEL = 2; LOCAL_ALL = 3; STRICT = 4; } }
+        extensions 1000 to 10000; }";
+    if let Some(outdated) = source.file.messages.iter_mut().find(|message| message.name == "FeatureSet") {
+        *outdated = Source::from_text(CURRENT, &mut Allowance::default())?.file.messages.remove(0);
+    }
+    Ok(source)
+}
+
+fn language_features(stem: &str) -> Option<&'static str> {
+    Some(match stem {
+        "google/protobuf/cpp_features" => {
+            r#"import "google/protobuf/descriptor.proto";
+            extend google.protobuf.FeatureSet { CppFeatures cpp = 1000; }
+            message CppFeatures { optional bool legacy_closed_enum = 1; StringType string_type = 2;
+                optional bool enum_name_uses_string_view = 3;
+                enum StringType { STRING_TYPE_UNKNOWN = 0; VIEW = 1; CORD = 2; STRING = 3; } }"#
+        }
+        "google/protobuf/java_features" => {
+            r#"import "google/protobuf/descriptor.proto";
+            extend google.protobuf.FeatureSet { JavaFeatures java = 1001; }
+            message JavaFeatures { optional bool legacy_closed_enum = 1; Utf8Validation utf8_validation = 2;
+                optional bool large_enum = 3; optional bool use_old_outer_classname_default = 4;
+                NestInFileClass nest_in_file_class = 5;
+                enum Utf8Validation { UTF8_VALIDATION_UNKNOWN = 0; DEFAULT = 1; VERIFY = 2; }
+                enum NestInFileClass { NEST_IN_FILE_CLASS_UNKNOWN = 0; NO = 1; YES = 2; LEGACY = 3; } }"#
+        }
+        "google/protobuf/go_features" => {
+            r#"import "google/protobuf/descriptor.proto";
+            extend google.protobuf.FeatureSet { GoFeatures go = 1002; }
+            message GoFeatures { optional bool legacy_unmarshal_json_enum = 1; APILevel api_level = 2;
+                StripEnumPrefix strip_enum_prefix = 3;
+                enum APILevel { API_LEVEL_UNSPECIFIED = 0; API_OPEN = 1; API_HYBRID = 2; API_OPAQUE = 3; }
+                enum StripEnumPrefix { STRIP_ENUM_PREFIX_UNSPECIFIED = 0; STRIP_ENUM_PREFIX_KEEP = 1;
+                    STRIP_ENUM_PREFIX_GENERATE_BOTH = 2; STRIP_ENUM_PREFIX_STRIP = 3; } }"#
+        }
+        _ => return None,
+    })
 }
 
 /// Returns the package and the definitions.

@@ -36,6 +36,9 @@ pub(super) struct File {
     pub syntax: String,
     #[prost(int32, optional, tag = "14")]
     pub edition: Option<i32>,
+    /// Only in a serialized descriptor. Elsewhere, these are weak imports.
+    #[prost(string, repeated, tag = "15")]
+    pub option_imports: Vec<String>,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]

@@ -28,6 +28,22 @@ pub(super) fn weak_modifier(file: &File) -> &'static str {
     if file.edition >= Some(EDITION_2024) { "option " } else { "weak " }
 }
 
+/// Moves the option imports of a descriptor to the weak imports.
+pub(super) fn merge_option_imports(file: &mut File) {
+    file.weak_imports.extend((file.imports.len() as i32..).take(file.option_imports.len()));
+    file.imports.append(&mut file.option_imports);
+}
+
+/// The reverse, for a descriptor of edition 2024.
+pub(super) fn separate_option_imports(file: &mut File) {
+    if file.edition >= Some(EDITION_2024) {
+        let (options, others): (Vec<_>, Vec<_>) =
+            (0..).zip(file.imports.clone()).partition(|(index, _)| file.weak_imports.contains(index));
+        file.option_imports = options.into_iter().map(|(_, name)| name).collect();
+        super::source::set_imports(file, others.into_iter().map(|(_, name)| name).collect());
+    }
+}
+
 /// The keyword and a space, or nothing.
 pub(super) fn visibility_prefix(visibility: Option<i32>) -> String {
     let known = VISIBILITIES.iter().find(|(number, _)| Some(*number) == visibility);

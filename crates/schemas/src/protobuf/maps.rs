@@ -65,7 +65,10 @@ pub(super) fn use_map_syntax(file: &mut File) {
 
 fn is_plain_entry(message: &Message) -> bool {
     let is_plain = |field: &Field| {
-        field.options.is_none()
+        // protoc copies the features of a map field to its key and value.
+        super::options::uninterpreted(&field.options)
+            .iter()
+            .all(|entry| super::options::name(&entry.name) == "features")
             && field.default_value.is_none()
             && field.json_name.as_ref().is_none_or(|name| *name == field.name)
     };

@@ -70,6 +70,7 @@ impl Source {
 
     pub(super) fn from_descriptor(bytes: &[u8], allowance: &mut Allowance) -> Result<Self, InvalidSchema> {
         let mut file = File::decode(bytes).map_err(|_| not_a_descriptor())?;
+        editions::merge_option_imports(&mut file);
         structure::check(&file, allowance)?;
         remove_duplicate_imports(&mut file);
         Ok(Self { file, locations: Vec::new() })

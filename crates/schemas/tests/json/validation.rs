@@ -71,6 +71,12 @@ fn patterns_in_the_dialects_of_javascript_and_java_are_matched() {
         (r"^[a-z]{2}\p{L}\Z", "abé", "abé1"),
         (r"^[^]$", "\n", "ab"),
         (r"^\<a\>$", "<a>", "a"),
+        (r"(?s)^a.b(?-s:.)$", "a\nbc", "a\nb\n"),
+        (r"^(?s:.).$", "\na", "a\n"),
+        (r"^\uD83D\uDE00[^\uD800-\uDFFF][\uD800-\uDBFF][\uDC00-\uDFFF]$", "😀a😁", "😀aa"),
+        (r"^[\040-\176]+$", "a ~", "é"),
+        (r"^(?P<q>a|b)(?P=q)$", "bb", "ab"),
+        (r"^.{1,10000}$", &"a".repeat(9_000), ""),
     ] {
         let schema = parse(&json!({"pattern": pattern, "patternProperties": {pattern: false}}));
         schema.check_strictly().unwrap();

@@ -1,6 +1,6 @@
 //! Files that start with `edition`.
 
-use crate::support::{kinds, parse, proto3, try_parse};
+use crate::support::{descriptor, kinds, parse, proto3, serialized, try_parse};
 
 /// In the printed layout.
 const ORDER: &str = r#"edition = "2023";
@@ -93,4 +93,19 @@ fn edition_2024_keeps_visibility_and_option_imports() {
     let schema = parse(text);
     assert_eq!(schema.canonical(), text);
     assert_eq!(parse(&schema.formatted("serialized").unwrap()).normalized(), schema.normalized());
+}
+
+#[test]
+fn the_descriptor_keeps_every_feature() {
+    let schema = parse(
+        "edition = '2024'; import option 'google/protobuf/cpp_features.proto';
+        option features.enforce_naming_style = STYLE_LEGACY; option features.(pb.cpp).string_type = VIEW;
+        message M { string a = 1 [features.utf8_validation = NONE]; map<string, string> b = 2; }",
+    );
+    // The options of the first field, as protoc encodes them.
+    assert!(serialized(&schema).windows(5).any(|bytes| bytes == b"\xaa\x01\x02\x20\x03"));
+    assert!(descriptor(&schema).dependency.is_empty());
+    let text = parse(&schema.formatted("serialized").unwrap()).normalized();
+    assert_eq!(text, schema.normalized());
+    assert!(["import option", "STYLE_LEGACY", "VIEW", "NONE"].iter().all(|word| text.contains(word)), "{text}");
 }

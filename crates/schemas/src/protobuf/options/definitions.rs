@@ -13,7 +13,9 @@ use crate::protobuf::{
 
 /// The standard options and Confluent's options, which Confluent recognizes without an import.
 static BUILT_IN_TYPES: LazyLock<Types> = LazyLock::new(|| {
-    Source::from_text(r#"import "confluent/meta.proto";"#, &mut Allowance::default())
+    let imports = r#"import "confluent/meta.proto"; import "google/protobuf/cpp_features.proto";
+        import "google/protobuf/java_features.proto"; import "google/protobuf/go_features.proto";"#;
+    Source::from_text(imports, &mut Allowance::default())
         .and_then(|source| imports::link(&source, &[], Allowance::default()))
         .map(|linked| Types::new(&linked.imports, &linked.file))
         .unwrap_or_default()
