@@ -285,7 +285,7 @@ BEGIN
         RETURN;
     END IF;
     IF state.swept_at < at - interval '1 day' THEN
-        PERFORM __SCHEMA__.__PREFIX___kafka_sweep_compacted(topic, at - (now() - __SCHEMA__.__PREFIX___kafka_producers_since()));
+        PERFORM __SCHEMA__.__PREFIX___kafka_sweep_compacted(topic, at - __SCHEMA__.__PREFIX___kafka_producer_expiration());
         UPDATE __SCHEMA__.__PREFIX___kafka_compaction c SET swept_at = at WHERE c.topic_id = topic;
     END IF;
     -- What is part of an open transaction is looked at when that has ended.

@@ -19,10 +19,10 @@ END
 $$;
 
 -- step: when the state of an idempotent producer expires
--- Batches from before the returned time do not count (producer.id.expiration.ms). With less than the default of a day, an
--- open transaction holds the time back, because its producer must remain known.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_producers_since()
-RETURNS timestamptz
+-- Older batches do not count (producer.id.expiration.ms). With less than the default of a day, an open transaction extends
+-- the time, because its producer must remain known.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_producer_expiration()
+RETURNS interval
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
 AS $$
@@ -33,8 +33,8 @@ DECLARE
          ORDER BY c.resource_type LIMIT 1);
 BEGIN
     IF expiration < interval '24 hours' THEN
-        RETURN least(now() - expiration, (SELECT min(t.started_at) FROM __SCHEMA__.__PREFIX___kafka_transaction t WHERE t.state = 'Ongoing'));
+        RETURN greatest(expiration, (SELECT now() - min(t.started_at) FROM __SCHEMA__.__PREFIX___kafka_transaction t WHERE t.state = 'Ongoing'));
     END IF;
-    RETURN now() - coalesce(expiration, interval '24 hours');
+    RETURN coalesce(expiration, interval '24 hours');
 END
 $$;

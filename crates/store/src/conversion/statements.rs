@@ -39,7 +39,7 @@ statements! {
     /// batch_records are NULL.
     old_rows: "SELECT * FROM (\
           SELECT {record_columns}, m.enqueued_at::text AS enqueued_at, {enqueued_ms} AS enqueued_ms, \
-            CASE WHEN m.enqueued_at > (SELECT {kafka_producers_since}()) AND m.kafka_producer_id IS NOT NULL \
+            CASE WHEN m.enqueued_at > (SELECT now() - {kafka_producer_expiration}()) AND m.kafka_producer_id IS NOT NULL \
               THEN m.kafka_batch_records END AS batch_records, \
             m.kafka_producer_id AS producer_id, m.kafka_producer_epoch AS producer_epoch, \
             m.kafka_base_sequence AS base_sequence, \

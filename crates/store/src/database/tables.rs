@@ -132,7 +132,7 @@ tables! {
     /// Function: () → the dynamic defaults of topic configurations.
     kafka_topic_defaults,
     /// Function: () → the time before which the batches of idempotent producers do not count.
-    kafka_producers_since,
+    kafka_producer_expiration,
     /// Function: (lock key) → the bounds of `__consumer_offsets`, after appending what has changed.
     kafka_refresh_offsets_topic,
     /// Function: () → the time partitions of message and their bounds.

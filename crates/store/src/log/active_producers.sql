@@ -4,14 +4,14 @@ WITH RECURSIVE producer AS (
     SELECT k.topic_id, k.partition_id, (
         SELECT m.kafka_producer_id FROM {message} m
         WHERE m.topic_id = k.topic_id AND m.partition_id = k.partition_id AND m.kafka_producer_id IS NOT NULL
-            AND m.enqueued_at > (SELECT {kafka_producers_since}())
+            AND {is_unexpired}
         ORDER BY m.kafka_producer_id LIMIT 1) AS id
     FROM unnest($1::bigint[], $2::int[]) AS k(topic_id, partition_id)
     UNION ALL
     SELECT p.topic_id, p.partition_id, (
         SELECT m.kafka_producer_id FROM {message} m
         WHERE m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.kafka_producer_id > p.id
-            AND m.enqueued_at > (SELECT {kafka_producers_since}())
+            AND {is_unexpired}
         ORDER BY m.kafka_producer_id LIMIT 1)
     FROM producer p WHERE p.id IS NOT NULL
 )
@@ -25,6 +25,6 @@ CROSS JOIN LATERAL (
         ((m.kafka_base_sequence::bigint + m.kafka_batch_records - 1) & 2147483647)::int AS last_sequence
     FROM {message} m
     WHERE m.topic_id = p.topic_id AND m.partition_id = p.partition_id AND m.kafka_producer_id BETWEEN p.id AND p.id
-        AND m.enqueued_at > (SELECT {kafka_producers_since}())
+        AND {is_unexpired}
     ORDER BY m.kafka_producer_id DESC, m.enqueue_seq DESC LIMIT 1) last
 ORDER BY p.topic_id, p.partition_id, p.id

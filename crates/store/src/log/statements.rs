@@ -7,12 +7,16 @@ use crate::{
     record::{ENQUEUED_MS, FIRST_SEQ, HAS_RECORDS, ONLY_ROW_ARRAYS, ROW_COLUMNS},
 };
 
+/// The subquery rejects rows without a call for each. Only the second condition prunes time partitions before they are opened.
+const IS_UNEXPIRED: &str = "m.enqueued_at > (SELECT now() - {kafka_producer_expiration}()) \
+    AND m.enqueued_at > now() - {kafka_producer_expiration}()";
+
 statements! {
     /// Of appends and ends, and what reads need beside [`ReadStatements`](super::read::ReadStatements).
     pub(super) struct LogStatements where enqueued_ms = ENQUEUED_MS, first_seq = FIRST_SEQ,
         has_records = HAS_RECORDS, row_columns = ROW_COLUMNS,
         only_row_arrays = ONLY_ROW_ARRAYS.as_str(), partition_key = PARTITION_KEY, in_row_bounds = IN_ROW_BOUNDS,
-        logs = LOGS, newest_rows = NEWEST_ROWS;
+        logs = LOGS, newest_rows = NEWEST_ROWS, is_unexpired = IS_UNEXPIRED;
 
     /// ($1 lock key): waits for a moment until it is free, and holds it then.
     wait_for_lock: "SELECT {kafka_wait_for_lock}($1)";
@@ -62,7 +66,7 @@ statements! {
           m.kafka_base_sequence AS base_sequence, m.kafka_batch_records AS records, {enqueued_ms} AS append_time \
         FROM {message} m \
         WHERE m.topic_id = $1 AND m.partition_id = $2 AND m.kafka_producer_id BETWEEN $3 AND $3 \
-          AND m.enqueued_at > (SELECT {kafka_producers_since}()) \
+          AND {is_unexpired} \
         ORDER BY m.kafka_producer_id DESC, m.enqueue_seq DESC LIMIT $4";
 
     /// ($1 topic, $2 partition, $3 offset) → later_offsets: from there to the log end; has_deleted: one of them has no record,
