@@ -166,7 +166,8 @@ def cooperative(scenario, clients):
         had = {member: set(scenario.watch.owned[member.name]) for member in others}
         since = len(scenario.watch.events)
         newcomer = scenario.start(clients[0])
-        scenario.wait_group("a rebalance", is_rebalancing)
+        # The rebalance can also end between two polls, which fails only this attempt.
+        scenario.wait_group("a rebalance", lambda group: is_rebalancing(group) or group.members > len(members))
         # It lasts as long as this one does not take part. Its heartbeat may have told it already: then, again.
         scenario.pause(paused)
         time.sleep(KNOWN_TO_ALL)

@@ -6,7 +6,7 @@ pub mod jaas;
 pub mod keystore;
 pub mod properties;
 
-mod text;
+pub mod text;
 
 use std::{io, path::PathBuf};
 

@@ -7,7 +7,8 @@ use encoding_rs::{Encoding, WINDOWS_1252};
 use crate::Error;
 
 /// Decodes by byte order mark, else as UTF-8, else as Latin-1, which is the encoding that Java assumes.
-pub(crate) fn decode(bytes: &[u8]) -> Cow<'_, str> {
+#[must_use]
+pub fn decode(bytes: &[u8]) -> Cow<'_, str> {
     match (Encoding::for_bom(bytes), str::from_utf8(bytes)) {
         (Some((encoding, _)), _) => encoding.decode_with_bom_removal(bytes).0,
         (None, Ok(text)) => text.into(),

@@ -169,7 +169,7 @@ async fn a_conflict_skips_the_version_and_its_referrers() {
 async fn a_schema_that_cannot_be_parsed_is_imported_for_reading() {
     let target = TestGateway::start_with(with_registry).await;
     let versions =
-        json!([{"subject": "s", "version": 3, "id": 7, "schemaType": "PROTOBUF", "schema": "edition = \"2023\";"}]);
+        json!([{"subject": "s", "version": 3, "id": 7, "schemaType": "PROTOBUF", "schema": "edition = \"2099\";"}]);
     let output = schemas(&target, &["import", "--from", "-"], versions.to_string().as_bytes());
     assert_imports(&output, 1, 0);
     assert!(text(&output.stderr).contains("warning: subject 's' version 3"), "{output:?}");

@@ -52,8 +52,7 @@ fn run(args: &Args) -> Result<ExitCode> {
 }
 
 fn parse(contents: &[u8]) -> std::result::Result<BTreeMap<TopicPartition, i64>, String> {
-    let contents = contents.strip_prefix("\u{feff}".as_bytes()).unwrap_or(contents);
-    let file: Value = serde_json::from_slice(contents).map_err(|error| error.to_string())?;
+    let file: Value = serde_json::from_str(&java_config::text::decode(contents)).map_err(|error| error.to_string())?;
     if file.get("version").is_some_and(|version| version != 1) {
         return Err("the only supported version is 1".to_owned());
     }

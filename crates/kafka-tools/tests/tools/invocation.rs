@@ -72,7 +72,7 @@ async fn an_unsupported_option_or_property_is_named() {
         assert!(!output.stderr.contains("hunter2"), "a secret is printed: {output:?}");
     }
     run("cub kafka-ready 1 1 -z z:2181").await.assert(2, "--zookeeper_connect is not supported");
-    run("cub zk-ready z:2181 1").await.assert(2, "zk-ready is not supported");
+    run("cub connect-ready").await.assert(2, "connect-ready is not supported");
     run("cub kafka-ready 1 1").await.assert(2, "--bootstrap_broker_list is required");
     listener.set_nonblocking(true).unwrap();
     assert!(listener.accept().is_err(), "a tool connected despite invalid input");

@@ -68,8 +68,10 @@ impl ProducerContext for Reports {
 
 pub(super) fn run(args: &Args, topic: &str) -> Result<ExitCode> {
     let format = RecordFormat::parse(args.value("format").unwrap_or(r"%v\n"), "%k, %v")?;
-    let output =
-        RecordFormat::parse(args.value("output-format").unwrap_or(DEFAULT_OUTPUT), "%k, %v, %t, %p, %o, %d, %i")?;
+    let output = RecordFormat::parse(
+        args.value("output-format").or(args.value("offset")).unwrap_or(DEFAULT_OUTPUT),
+        "%k, %v, %t, %p, %o, %d, %i",
+    )?;
     let headers = args.values("header").into_iter().try_fold(OwnedHeaders::new(), |headers, pair| {
         let invalid = || Error::Usage(format!("invalid --header '{pair}': expected key:value"));
         let (key, value) = pair.split_once([':', '=']).ok_or_else(invalid)?;
