@@ -108,7 +108,7 @@ pub(crate) async fn run(mut options: StandaloneOptions, kafka: KafkaConfig) -> R
             warn!("--postgres-listen has no effect because a database URL is set");
         }
         return serve::run_with(options.config, &mut signals, async |handle| {
-            announce(handle, node_id, kafka.controller).await
+            announce(handle, node_id, kafka.controller).await;
         })
         .await;
     }

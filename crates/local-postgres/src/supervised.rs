@@ -47,6 +47,7 @@ pub struct SupervisedPostgres {
     // Declared first, so that the server stops before its directories are released.
     process: Process,
     is_provisional: bool,
+    is_copy: bool,
     /// Writes a provisional database's initial files to disk while the caller creates its schema.
     early_flush: Option<JoinHandle<io::Result<()>>>,
     installation: Installation,
@@ -83,9 +84,10 @@ impl SupervisedPostgres {
         let _lock = lock(&dir)?;
         user.own(&dir.join("lock"))?;
         let is_provisional = !Self::exists(&dir);
+        let template = template.filter(|template| is_provisional && template::fits(template, &programs));
         if is_provisional {
             let process_lock = leftovers::stop_processes(&dir, &user)?;
-            match template.filter(|template| template::fits(template, &programs)) {
+            match template {
                 Some(template) => template::copy(template, &dir, &user)?,
                 None => drop(initialise(None, &dir, &user, &programs, process_lock.into())?),
             }
@@ -96,7 +98,7 @@ impl SupervisedPostgres {
         let (process, data) = (installation.launch(is_provisional)?, installation.data(is_provisional));
         let early_flush =
             is_provisional.then(|| thread::Builder::new().spawn(move || flush_tree(&data)).ok()).flatten();
-        Ok(Self { process, is_provisional, early_flush, installation })
+        Ok(Self { process, is_provisional, is_copy: template.is_some(), early_flush, installation })
     }
 
     /// A provisional database runs without `fsync`, so that creating a schema is fast. It is discarded unless
@@ -104,6 +106,12 @@ impl SupervisedPostgres {
     #[must_use]
     pub fn is_provisional(&self) -> bool {
         self.is_provisional
+    }
+
+    /// Whether this start has copied the template.
+    #[must_use]
+    pub fn is_copy(&self) -> bool {
+        self.is_copy
     }
 
     /// Stops a provisional server, flushes its files and launches it again with `fsync`.

@@ -37,7 +37,8 @@ pub(super) async fn start(
             return Ok(None);
         }
         let store = migrate::connect(database)?;
-        let migrated = prepare(&store, !options.postgres_only && !options.config.server.no_migrate).await;
+        let migrated =
+            prepare(&store, !options.postgres_only && !options.config.server.no_migrate, server.is_copy()).await;
         store.close().await;
         migrated.map_err(Failure::failed)?;
         block_in_place(|| server.make_durable()).map_err(failure)?;
@@ -55,9 +56,10 @@ pub(super) async fn start(
     Ok(Some(server))
 }
 
-async fn prepare(store: &Store, migrates: bool) -> Result<(), StoreError> {
-    store.schema.adopt_template(&StoreConfig::default().postgres, migrates).await?;
-    if migrates {
+async fn prepare(store: &Store, migrates: bool, is_copy: bool) -> Result<(), StoreError> {
+    // The gateway checks a copied schema when it starts.
+    let has_schema = is_copy && store.schema.adopt_template(&StoreConfig::default().postgres, migrates).await?;
+    if migrates && !has_schema {
         store.schema.migrate().await?;
     }
     Ok(())

@@ -9,10 +9,11 @@ use crate::{config::PostgresConfig, database::Tables, error::StoreError};
 impl Schema {
     /// Gives a copy of a template its own cluster ID and secrets, or with `is_wanted` false, drops the template's schema.
     /// `template` has the settings with which the template was migrated. Does nothing to a database without that schema.
+    /// Returns whether a copy keeps its schema.
     ///
     /// # Errors
     /// If a statement fails.
-    pub async fn adopt_template(&self, template: &PostgresConfig, is_wanted: bool) -> Result<(), StoreError> {
+    pub async fn adopt_template(&self, template: &PostgresConfig, is_wanted: bool) -> Result<bool, StoreError> {
         let (tables, own) = (Tables::new(&template.schema, &template.table_prefix)?, &self.db.config().postgres);
         let fits = (&own.schema, &own.table_prefix, own.schema_profile)
             == (&template.schema, &template.table_prefix, template.schema_profile);
@@ -28,6 +29,7 @@ impl Schema {
             false => format!("SET LOCAL client_min_messages = warning; DROP SCHEMA IF EXISTS {schema} CASCADE"),
         };
         let limits = DdlLimits { give_up_after: own.migration_timeout };
-        ddl::in_transaction(&mut self.db.connect_alone().await?, &statement, limits).await
+        ddl::in_transaction(&mut self.db.connect_alone().await?, &statement, limits).await?;
+        Ok(is_wanted && fits)
     }
 }

@@ -68,6 +68,12 @@ fn copies_of_a_template_are_different_kafka_clusters() {
         brokers[0].spawn(&["create-template", &template]);
         assert_eq!(brokers[0].exit_code(), Some(expected), "{}", brokers[0].output());
     }
+    let mut renamed = Broker::new();
+    renamed.set("PGQUEUE_GATEWAY_POSTGRES_TEMPLATE", &template);
+    renamed.set("PGQUEUE_GATEWAY_SCHEMA", "other");
+    renamed.start();
+    let schemas = "SELECT string_agg(nspname, ' ') FROM pg_namespace WHERE nspname IN ('queue', 'other')";
+    assert_eq!(succeeded(psql(&renamed.url(), schemas)).trim(), "other");
     let mut identifiers = Vec::new();
     for broker in &mut brokers {
         if identifiers.len() == 2 {
