@@ -194,8 +194,8 @@ def startup(run: Run, sizes: Sizes) -> list[str]:
         included. Memory is the proportional set size (PSS) of all of a system's processes at the end of the idle period.""",
         """Kafka starts as it does in the `apache/kafka` image: with a 1 GB heap and class data sharing archives, and with one JVM that
         formats the storage, or finds it formatted, before the broker's JVM. The gateway starts as it does in the standalone image, which
-        copies a migrated PostgreSQL cluster; without one, the first start runs `initdb` and the migrations. Neither system runs in a container,
-        and an unmeasured start puts the programs of both into the page cache.""",
+        copies a migrated PostgreSQL cluster; without one, the first start runs `initdb` and the migrations. Neither system
+        runs in a container, and an unmeasured start puts the programs of both into the page cache.""",
         figures,
     ]
     if "kafka" in run["lanes"]:
