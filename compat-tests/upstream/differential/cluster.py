@@ -52,7 +52,9 @@ class RoutedConnection(Connection):
     def answer(self, api, version):
         self.socket = self.pending.popleft() if self.pending else self.socket
         response = super().answer(api, version)
-        if api in CHANGES and (api != "CreateTopics" or self.peer.is_kafka):
+        if api == "CreateTopics" and not self.peer.is_kafka:
+            self.peer.created_at = time.monotonic()
+        elif api in CHANGES:
             self.peer.changed_at = time.monotonic()
         return response
 
@@ -80,7 +82,7 @@ class ClusterPeer(Peer):
     """Sends administrative requests to one node, and records to another. The nodes depend on the case."""
 
     def __init__(self, nodes, is_kafka, prefix, start):
-        self.nodes, self.is_kafka, self.changed_at = nodes, is_kafka, None
+        self.nodes, self.is_kafka, self.changed_at, self.created_at = nodes, is_kafka, None, 0
         self.home, self.ids = 1, {}
         offsets_topic = {"Topics": [{"Name": "__consumer_offsets"}]}
         self.epoch = 0 if is_kafka else self.on(self.home, "Metadata", 12, offsets_topic)["Topics"][0]["Partitions"][0]["LeaderEpoch"]
@@ -120,6 +122,9 @@ class ClusterPeer(Peer):
             node = self.coordinator(group["GroupId"] if isinstance(group, dict) else group, 0)
         if node != self.home:
             self.settle()
+            # Every gateway serves a new topic immediately, but its groups are assigned from the cache.
+            if api.endswith("GroupHeartbeat"):
+                time.sleep(max(0, self.created_at + CACHE_SECONDS - time.monotonic()))
         return node
 
     def leader_of(self, api, topic):
