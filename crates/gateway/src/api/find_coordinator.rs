@@ -3,9 +3,9 @@
 //! A group's coordinator is the gateway that has the group's slot (storage.md D8), as this one saw it last. While the
 //! slot has no known owner, the response names a running gateway, which rejects the group's requests with a retriable
 //! error: librdkafka's `send_offsets_to_transaction` hangs after three COORDINATOR_NOT_AVAILABLE responses. For a
-//! transactional id it is this node: the state of transactions is in Postgres, and every gateway serves it. For share
-//! groups, which are not served yet, it is this node, too. Needs no database. Key type 2 (share groups) exists from v6
-//! on, where a key is `group:topic-id:partition`; other types are INVALID_REQUEST (Kafka: `KafkaApis.getCoordinator`).
+//! transactional ID, see [`transaction_gateway`]. For share groups it is this node. Needs no database. Key type 2 (share
+//! groups) exists from v6 on, where a key is `group:topic-id:partition`; other types are INVALID_REQUEST (Kafka:
+//! `KafkaApis.getCoordinator`).
 
 use kafka_protocol::{
     messages::{BrokerId, FindCoordinatorRequest, FindCoordinatorResponse, find_coordinator_response::Coordinator},
@@ -20,6 +20,8 @@ use crate::{
         broker::{self, Broker},
     },
     error::ApiError,
+    membership::leader::transaction_coordinator,
+    operations::stalled_producers::uses_librdkafka,
 };
 
 const GROUP: i8 = 0;
@@ -97,12 +99,21 @@ fn coordinator(ctx: &RequestContext, key_type: i8, key: &str) -> Result<Broker, 
             Ok(node) => Broker::new(ctx, &node).ok_or(ErrorCode::CoordinatorNotAvailable),
             Err(_) => Ok(running_gateway(ctx)),
         },
-        TRANSACTION => {
-            ctx.shared.stalled_producers.adopt(&ctx.session, key);
-            Ok(running_gateway(ctx))
-        }
+        TRANSACTION => Ok(transaction_gateway(ctx, key).unwrap_or_else(|| running_gateway(ctx))),
         _ => Ok(running_gateway(ctx)),
     }
+}
+
+/// The gateway that lists the transactional ID, if that is another one. Every gateway can serve it, and a librdkafka
+/// producer stays here because only the gateway that received this request can detect that it is stalled.
+fn transaction_gateway(ctx: &RequestContext, transactional_id: &str) -> Option<Broker> {
+    if uses_librdkafka(&ctx.session) {
+        ctx.shared.stalled_producers.adopt(&ctx.session, transactional_id);
+        return None;
+    }
+    let leadership = broker::leadership(ctx)?;
+    let node = transaction_coordinator(&leadership, transactional_id)?;
+    Broker::new(ctx, node).filter(|_| node.node_id != ctx.shared.config.node_id)
 }
 
 /// This gateway, or another one if this gateway is shutting down.

@@ -18,7 +18,7 @@ use crate::{
     acl::{Operation, Resource},
     api::{RequestContext, broker},
     error::ApiError,
-    membership::leader::transaction_lister,
+    membership::leader::transaction_coordinator,
     parsing::re2,
 };
 
@@ -44,7 +44,8 @@ pub(super) async fn handle(
     let leadership = broker::leadership(ctx).ok_or(ErrorCode::CoordinatorLoadInProgress)?;
     let is_wanted = |transaction: &DescribedTransaction| {
         let (states, ids) = (&request.state_filters, &request.producer_id_filters);
-        transaction_lister(&leadership, &transaction.transactional_id) == Some(ctx.shared.config.node_id)
+        transaction_coordinator(&leadership, &transaction.transactional_id)
+            .is_some_and(|node| node.node_id == ctx.shared.config.node_id)
             && (states.is_empty() || states.iter().any(|state| state.as_str() == transaction.state.name()))
             && (ids.is_empty() || ids.iter().any(|id| id.0 == transaction.producer.id))
             && (request.duration_filter < 0 || transaction.age_ms > request.duration_filter)

@@ -29,9 +29,9 @@ pub(crate) fn replica_in<'l>(
     leader.or_else(|| follower_in(leadership, rack, topic, partition))
 }
 
-/// The gateway that lists a transactional ID. Every gateway can coordinate it.
-pub(crate) fn transaction_lister(leadership: &Leadership, transactional_id: &str) -> Option<i32> {
-    leadership.leaders.iter().map(|node| node.node_id).max_by_key(|id| hash(*id, transactional_id.bytes()))
+/// The gateway that lists a transactional ID, and that clients are sent to. Every gateway can serve the ID.
+pub(crate) fn transaction_coordinator<'l>(leadership: &'l Leadership, transactional_id: &str) -> Option<&'l Node> {
+    leadership.leaders.iter().max_by_key(|node| hash(node.node_id, transactional_id.bytes()))
 }
 
 /// Deals the partitions to the slots in turn, in an order that depends on the topic. The running gateways then take turns

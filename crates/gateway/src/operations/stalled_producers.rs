@@ -179,7 +179,7 @@ impl StalledProducers {
 }
 
 /// Language bindings report their own software name, and most add librdkafka's version to theirs.
-fn uses_librdkafka(session: &Session) -> bool {
+pub(crate) fn uses_librdkafka(session: &Session) -> bool {
     session.software().is_some_and(|software| {
         let name = software.name();
         name.contains("rdkafka") || name.starts_with("confluent-kafka") || software.version().contains("rdkafka")

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use kafka_protocol::messages::{
-    AddPartitionsToTxnRequest, DeleteTopicsRequest, InitProducerIdRequest, ListTransactionsRequest,
-    add_partitions_to_txn_request::AddPartitionsToTxnTopic,
+    AddPartitionsToTxnRequest, DeleteTopicsRequest, FindCoordinatorRequest, InitProducerIdRequest,
+    ListTransactionsRequest, add_partitions_to_txn_request::AddPartitionsToTxnTopic,
 };
 use testkit::{Client, TestGateway, wait_until};
 use wire::batch::{BatchBuilder, ProducerFields, TimestampType};
@@ -80,15 +80,20 @@ async fn every_gateway_leads_a_partition_of_each_topic_and_keeps_it_when_another
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_transaction_is_listed_by_one_gateway() {
+async fn each_transaction_is_listed_only_by_its_coordinator() {
     let mut cluster = Cluster::on(TestGateway::start().await).await;
     let (expected, mut listed) = (Vec::from_iter((10..30).map(|number| number.to_string())), Vec::new());
     for id in &expected {
         assert_eq!(cluster.clients[0].call(4, init(Some(id))).await.error_code, 0);
     }
-    for client in &mut cluster.clients {
-        let states = client.call(1, ListTransactionsRequest::default()).await.transaction_states;
-        listed.extend(states.iter().map(|state| state.transactional_id.to_string()));
+    for (index, node_id) in (1..=3).enumerate() {
+        for state in cluster.clients[index].call(1, ListTransactionsRequest::default()).await.transaction_states {
+            listed.push(state.transactional_id.to_string());
+            let find = FindCoordinatorRequest::default().with_key(state.transactional_id.0).with_key_type(1);
+            for client in &mut cluster.clients {
+                assert_eq!(client.call(3, find.clone()).await.node_id, node_id);
+            }
+        }
     }
     listed.sort();
     assert_eq!(listed, expected);
