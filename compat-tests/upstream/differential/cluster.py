@@ -35,13 +35,16 @@ class RoutedConnection(Connection):
     def __init__(self, peer, timeout):
         super().__init__(peer.address, timeout, peer.ids)
         self.peer, self.timeout, self.sockets, self.pending = peer, timeout, {peer.home: self.socket}, collections.deque()
+        self.unacknowledged = None
 
     def __exit__(self, *_):
         for socket in self.sockets.values():
             socket.close()
 
     def request(self, api, version, body, node=None):
-        node = node or self.peer.route(api, body)
+        # Only a response on the same socket shows that a node has handled a Produce request with acks=0.
+        node = node or (self.unacknowledged if api == "Metadata" else None) or self.peer.route(api, body)
+        self.unacknowledged = node if body.get("Acks") == 0 else None
         if node not in self.sockets:
             self.sockets[node] = Connection(self.peer.nodes[node], self.timeout).socket
         self.socket = self.sockets[node]

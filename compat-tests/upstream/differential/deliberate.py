@@ -115,7 +115,6 @@ DELIBERATE = {
 DELIBERATE_IN_CLUSTER = {
     r"^cluster_replicas: .*(ReplicationFactor|ReplicaNodes|IsrNodes)$": "PostgreSQL replicates, so a partition has one replica",
     r"^cluster_other_leader: (list offsets|fetch|produce)": "every gateway serves every partition",
-    r"^cluster_coordinators: type 1 nodes agree": "every gateway coordinates every transaction",
     r"^cluster_coordinators: OffsetFetch on another node": "every gateway returns the committed offsets",
     r"^(reassignments: (to where it is|the same factor|cancel|all|one) |alter_replica_log_dirs: where it is|describe_log_dirs: )":
         "these cases name node 1; a gateway chooses the leaders itself, and cannot reassign a partition",
