@@ -52,7 +52,7 @@ def select(names: list[str]) -> list[TestClass]:
     selected = []
     for test in classes:
         methods = tuple(name.partition(".")[2] for name in names if name.startswith(f"{test.short_name}."))
-        if methods or not names or {test.jars, test.short_name} & {*names}:
+        if methods or (test.only != ("-",) and (not names or {test.jars, test.short_name} & {*names})):
             selected.append(test._replace(only=methods or test.only))
     return selected
 
