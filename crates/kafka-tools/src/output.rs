@@ -1,5 +1,7 @@
 //! Printing that tolerates a closed pipe, as Java's `System.out` does. `println!` would panic in `kafka-topics | head`.
 
+use std::io::{self, Write};
+
 macro_rules! outln {
     ($($format:tt)*) => {{
         use std::io::Write as _;
@@ -12,6 +14,12 @@ macro_rules! errln {
         use std::io::Write as _;
         let _ = writeln!(std::io::stderr(), $($format)*);
     }};
+}
+
+/// Writes to standard output and flushes it.
+pub(crate) fn write_flushed(bytes: &[u8]) -> io::Result<()> {
+    let mut output = io::stdout().lock();
+    output.write_all(bytes).and_then(|()| output.flush())
 }
 
 pub(crate) fn join<T: ToString>(items: impl IntoIterator<Item = T>, separator: &str) -> String {

@@ -8,7 +8,6 @@ mod positions;
 
 use std::{
     collections::BTreeSet,
-    io::{self, Write},
     process::ExitCode,
     time::{Duration, Instant},
 };
@@ -25,11 +24,15 @@ use crate::{
     client::{Properties, metadata::TopicPartition},
     error::{Error, Result},
     interrupt,
-    output::join,
+    output::{join, write_flushed},
 };
 
 pub(super) const TOOL: Tool = Tool::new("kafka-console-consumer", "Print the records of topics", FLAGS, run);
 
+pub(super) const MAX_MESSAGES: Flag =
+    Flag("max-messages", Kind::Value, "Exit after this many records. Default: no limit.");
+pub(super) const TIMEOUT_MS: Flag =
+    Flag("timeout-ms", Kind::Value, "Exit after this many milliseconds without a record. Default: no limit.");
 pub(super) const FORMATTER_FLAGS: [Flag; 5] = [
     Flag(
         "formatter-property|property",
@@ -52,8 +55,8 @@ const FLAGS: &[Flag] = &[
     Flag("from-beginning", Kind::Switch, "Start at the earliest record if the group has no committed offset."),
     Flag("partition", Kind::Value, "Read only this partition, without a group."),
     Flag("offset", Kind::Value, "With --partition: an offset, earliest or latest. Default: latest."),
-    Flag("max-messages", Kind::Value, "Exit after this many records. Default: no limit."),
-    Flag("timeout-ms", Kind::Value, "Exit after this many milliseconds without a record. Default: no limit."),
+    MAX_MESSAGES,
+    TIMEOUT_MS,
     Flag("isolation-level", Kind::Value, "read_uncommitted (default) or read_committed."),
     Flag("command-config|consumer.config", Kind::Value, CONFIG_HELP),
     Flag("command-property|consumer-property", Kind::List, "A client property as key=value."),
@@ -71,7 +74,7 @@ fn run(args: &Args) -> Result<ExitCode> {
     let mut printer = Printer {
         formatter: Formatter::new(args)?,
         skip_errors: args.has("skip-message-on-error"),
-        limit: args.number::<i32>("max-messages")?.filter(|limit| *limit != -1).map_or(i64::MAX, i64::from),
+        limit: max_messages(args)?,
         timeout: args.number::<i64>("timeout-ms")?.and_then(|ms| u64::try_from(ms).ok()).map(Duration::from_millis),
         count: 0,
     };
@@ -82,6 +85,10 @@ fn run(args: &Args) -> Result<ExitCode> {
     consumer.close();
     errln!("Processed a total of {} messages", printer.count);
     signal.map_or(outcome.map(|()| ExitCode::SUCCESS), Ok)
+}
+
+pub(super) fn max_messages(args: &Args) -> Result<i64> {
+    Ok(args.number::<i32>("max-messages")?.filter(|limit| *limit != -1).map_or(i64::MAX, i64::from))
 }
 
 fn subscription(args: &Args) -> Result<Subscription> {
@@ -170,10 +177,7 @@ impl Printer {
     fn print(&mut self, record: &BorrowedMessage<'_>) -> std::result::Result<(), PrintError> {
         self.count += 1;
         match self.formatter.format(record, None) {
-            Ok(line) => {
-                let mut output = io::stdout().lock();
-                output.write_all(&line).and_then(|()| output.flush()).map_err(|_| PrintError::OutputClosed)
-            }
+            Ok(line) => write_flushed(&line).map_err(|_| PrintError::OutputClosed),
             Err(error) if self.skip_errors => {
                 errln!("ERROR Skipping a record: {error}");
                 Ok(())

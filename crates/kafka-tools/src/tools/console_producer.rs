@@ -7,7 +7,7 @@ mod producer;
 mod session;
 
 use std::{
-    io::{self, BufRead, IsTerminal, Write},
+    io::{self, BufRead, IsTerminal},
     process::ExitCode,
     sync::mpsc::{self, Receiver, RecvTimeoutError},
     thread,
@@ -23,6 +23,7 @@ use crate::{
     client::Properties,
     error::{Error, Result},
     interrupt,
+    output::write_flushed,
 };
 
 pub(super) const TOOL: Tool =
@@ -143,7 +144,7 @@ fn lines() -> impl Iterator<Item = Result<String>> {
     let mut input = io::stdin().lock().split(b'\n');
     let prompted = std::iter::from_fn(move || {
         if is_interactive {
-            let _ = io::stdout().write_all(b">").and_then(|()| io::stdout().flush());
+            let _ = write_flushed(b">");
         }
         input.next()
     });

@@ -4,14 +4,13 @@ mod member;
 mod records;
 
 use std::{
-    io::{self, Write},
     process::ExitCode,
     time::{Duration, Instant},
 };
 
 use self::member::{AcknowledgeType, Member};
 use super::{
-    console_consumer::{FORMATTER_FLAGS, Formatter},
+    console_consumer::{FORMATTER_FLAGS, Formatter, MAX_MESSAGES, TIMEOUT_MS, max_messages},
     shared::{BOOTSTRAP_SERVER, CONFIG_HELP, Tool, client_properties},
 };
 use crate::{
@@ -19,6 +18,7 @@ use crate::{
     client::Client,
     error::{Error, Result},
     interrupt,
+    output::write_flushed,
 };
 
 pub(super) const TOOL: Tool =
@@ -28,8 +28,8 @@ const FLAGS: &[Flag] = &[
     BOOTSTRAP_SERVER,
     Flag("topic", Kind::Value, "The topic to read. Required."),
     Flag("group", Kind::Value, "The share group. Default: console-share-consumer."),
-    Flag("max-messages", Kind::Value, "Exit after this many records. Default: no limit."),
-    Flag("timeout-ms", Kind::Value, "Exit after this many milliseconds without a record. Default: no limit."),
+    MAX_MESSAGES,
+    TIMEOUT_MS,
     Flag("release", Kind::Switch, "Release each record for another delivery instead of accepting it."),
     Flag("reject", Kind::Switch, "Reject each record instead of accepting it."),
     Flag("reject-message-on-error", Kind::Switch, "Reject a record that cannot be deserialized, and continue."),
@@ -60,7 +60,7 @@ fn run(args: &Args) -> Result<ExitCode> {
             None => AcknowledgeType::Accept,
         },
         rejects_errors: args.has("reject-message-on-error"),
-        limit: args.number::<i32>("max-messages")?.filter(|limit| *limit != -1).map_or(i64::MAX, i64::from),
+        limit: max_messages(args)?,
         timeout: args.number::<i32>("timeout-ms")?.and_then(|ms| u64::try_from(ms).ok()).map(Duration::from_millis),
         count: 0,
     };
@@ -98,7 +98,7 @@ impl Printer {
             for delivery in deliveries.iter().take(usize::try_from(self.limit - self.count).unwrap_or(usize::MAX)) {
                 self.count += 1;
                 match self.formatter.format(&delivery.record, Some(delivery.count)) {
-                    Ok(line) if io::stdout().write_all(&line).and_then(|()| io::stdout().flush()).is_err() => {
+                    Ok(line) if write_flushed(&line).is_err() => {
                         errln!("Unable to write to standard out, closing consumer.");
                         return Ok(());
                     }

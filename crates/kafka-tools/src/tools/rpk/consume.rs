@@ -2,7 +2,6 @@
 
 use std::{
     collections::BTreeMap,
-    io::{self, Write},
     process::ExitCode,
     time::{Duration, Instant},
 };
@@ -20,7 +19,7 @@ use crate::{
     },
     error::{Error, Result},
     interrupt,
-    output::join,
+    output::{join, write_flushed},
     tools::{
         console_consumer::{Consumer, Subscription},
         shared::whole_match,
@@ -34,6 +33,7 @@ pub(super) fn run(args: &Args, topics: &[&str]) -> Result<ExitCode> {
     let format = args.value("format").filter(|format| *format != "json");
     let format = format.map(|format| RecordFormat::parse(format, "%k, %v, %t, %p, %o, %d, %i")).transpose()?;
     let limit = args.number("num")?.filter(|limit| *limit > 0).unwrap_or(u64::MAX);
+    let is_pretty = args.value("pretty-print") != Some("false");
     let (mut consumer, mut ends) = start(args, topics)?;
     interrupt::install()?;
     let mut count = 0;
@@ -50,11 +50,10 @@ pub(super) fn run(args: &Args, topics: &[&str]) -> Result<ExitCode> {
                 }
             }
             count += 1;
-            let is_pretty = args.value("pretty-print") != Some("false");
             let text = format
                 .as_ref()
                 .map_or_else(|| json(record, is_pretty).into_bytes(), |format| format.write(record, count));
-            io::stdout().write_all(&text).and_then(|()| io::stdout().flush())
+            write_flushed(&text)
         });
         match printed {
             Ok(Ok(())) => {}
