@@ -25,14 +25,10 @@ build() {
 
 # BINARY NODES
 compare() {
-  local port ports=() brokers
+  local brokers
   build || return
   "$kafka" stop "$reference" && rm -rf "$reference" || return
-  for _ in $(seq "$2"); do
-    reserve_port port
-    ports+=("$port")
-  done
-  brokers=$(IFS=,; echo "${ports[*]/#/127.0.0.1:}")
+  reserve_addresses brokers "$2"
   trap '"$kafka" stop "$reference"' EXIT
   "$kafka" start "$reference" "${brokers//127.0.0.1:/}" || return
   PYTHONPATH=$here/../.. PYTHONDONTWRITEBYTECODE=1 python3 "$here/compare.py" "$brokers" "$1" "$work"

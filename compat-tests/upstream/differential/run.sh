@@ -15,16 +15,14 @@ source "$here/../../harness/common/ports.sh"
 work=$compat_work/differential
 kafka=$here/../../harness/apache-kafka/server.sh
 
+brokers=
+
 # PROPERTIES [NODES]: of Apache Kafka. Sets `brokers`.
 start_kafka() {
-  local reference=$work/reference port ports=()
+  local reference=$work/reference
   "$kafka" stop "$reference"
   rm -rf "$reference"
-  for _ in $(seq "${2:-1}"); do
-    reserve_port port
-    ports+=("$port")
-  done
-  brokers=$(IFS=,; echo "${ports[*]/#/127.0.0.1:}")
+  reserve_addresses brokers "${2:-1}"
   trap '"$kafka" stop "$work/reference"' EXIT
   "$kafka" start "$reference" "${brokers//127.0.0.1:/}" "$1"
 }
