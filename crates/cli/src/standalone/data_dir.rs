@@ -36,12 +36,11 @@ const LOG_DIRS: [(&str, &[&str]); 14] = [
 
 /// Returns the server's directory: in the log directory that already has one, else in the first.
 pub(super) fn choose(option: Option<&Path>, log_dirs: &[PathBuf]) -> PathBuf {
-    // Only Linux has this file, and only Linux runs these images.
-    let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
     let log_dirs = match option {
         Some(dir) => vec![dir.to_owned()],
         None if !log_dirs.is_empty() => log_dirs.to_vec(),
-        None => return choose_volume(&mounts),
+        // Only Linux has this file, and only Linux runs these images.
+        None => return choose_volume(&fs::read_to_string("/proc/self/mountinfo").unwrap_or_default()),
     };
     let existing = log_dirs.iter().find(|dir| SupervisedPostgres::exists(&dir.join(SUBDIRECTORY)));
     existing.or(log_dirs.first()).map_or(Path::new(DEFAULT_LOG_DIR), PathBuf::as_path).join(SUBDIRECTORY)
