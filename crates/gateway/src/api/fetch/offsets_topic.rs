@@ -38,7 +38,7 @@ pub(super) async fn read(
             break;
         }
         // Another gateway may have appended it since the bounds were read.
-        end = end.max(Offset::new(record.offset.get() + 1));
+        end = end.max(record.offset.next());
     }
     Ok((LogEnd::new(start, end), Some(if batch.is_empty() { Bytes::new() } else { batch.finish() })))
 }
