@@ -1,8 +1,8 @@
 //! DescribeProducers: idempotent producers that have written to a partition and have not expired (KIP-664).
 //!
 //! They are read from their last batches (storage.md D6), whichever gateway wrote those. A producer expires after
-//! `producer.id.expiration.ms`; one whose records are all gone is not told. Any
-//! gateway answers for any partition.
+//! `producer.id.expiration.ms`; a producer whose records were all deleted is omitted. Any gateway responds for any
+//! partition.
 
 use std::collections::HashMap;
 

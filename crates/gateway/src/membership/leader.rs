@@ -1,4 +1,4 @@
-//! Which gateway leads a partition, and which are told as its replicas (storage.md D12).
+//! Selects the leader and the replicas of a partition, and the coordinator of a transactional ID (storage.md D12).
 
 use std::collections::BTreeSet;
 

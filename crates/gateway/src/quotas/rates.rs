@@ -74,7 +74,7 @@ pub(super) struct Rates {
 }
 
 impl Rates {
-    /// What is not a quota of a user, client or address, and what is 0 or less, somebody has written by hand: it limits nobody.
+    /// Ignores quotas that are 0 or less, or whose entity is not a user, client or address. Only SQL can store them.
     pub(super) fn new(quotas: &[ClientQuota]) -> Self {
         let mut rates = Self::default();
         for ClientQuota { entity, quotas } in quotas {

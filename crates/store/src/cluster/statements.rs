@@ -78,8 +78,8 @@ statements! {
               FROM (SELECT gone.node_id = ANY (c.leaders) AND cardinality(c.leaders) > 1) l(leaves)) FROM gone) \
         SELECT gone.node_id FROM gone";
 
-    /// ($1 new epoch, $2 new leaders, $3 epoch and $4 leaders as seen, $5 recovery epoch, $6 new slots): no row if somebody
-    /// wrote in between.
+    /// ($1 new epoch, $2 new leaders, $3 epoch and $4 leaders as seen, $5 recovery epoch, $6 new slots): no row if another
+    /// gateway has changed them since.
     write_leaders: "UPDATE {kafka_cluster} SET leader_epoch = $1, leaders = $2, leader_slots = $6 \
         WHERE leader_epoch = $3 AND leaders = $4 AND {kafka_recovery_epoch}() = $5";
 

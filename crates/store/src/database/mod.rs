@@ -10,7 +10,6 @@ mod pools;
 mod primary;
 mod replay;
 mod replica_pool;
-pub(crate) use advisory::advisory_key;
 pub(crate) mod retry;
 mod role;
 mod servers;
@@ -20,6 +19,7 @@ mod statements;
 mod tables;
 mod watch;
 
+pub(crate) use advisory::advisory_key;
 pub(crate) use encoding::{Encoding, original};
 pub(crate) use handle::Database;
 pub use pool::PoolUse;

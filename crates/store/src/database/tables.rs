@@ -131,7 +131,7 @@ tables! {
     kafka_identify_rows,
     /// Function: () → the dynamic defaults of topic configurations.
     kafka_topic_defaults,
-    /// Function: () → the time before which the batches of idempotent producers do not count.
+    /// Function: () → the interval after which the state of an idempotent producer expires.
     kafka_producer_expiration,
     /// Function: (lock key) → the bounds of `__consumer_offsets`, after appending what has changed.
     kafka_refresh_offsets_topic,
