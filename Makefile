@@ -18,7 +18,7 @@ TESTS := test-rust test-datahub test-clients test-metrics test-upgrade test-docs
 # Maximum number of those targets that run concurrently.
 TEST_JOBS := 3
 # Name filters of the Rust tests that `make compat` and CI run, but `make test` does not.
-SLOW_TESTS := aged:: browse::scans_return_what chaos cut_off:: multiple_hosts:: failover_clients:: \
+SLOW_TESTS := aged:: browse::scans_return_what chaos connector_history:: cut_off:: multiple_hosts:: failover_clients:: \
   disk_full:: handover:: promotion:: rolling_restart
 # Most tests spend most of their time waiting. Many more threads would exhaust the connections of the shared test server.
 export RUST_TEST_THREADS ?= 6

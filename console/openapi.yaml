@@ -467,6 +467,61 @@ paths:
                   items: { type: array, items: { $ref: "#/components/schemas/Schedule" } }
         default: { $ref: "#/components/responses/Error" }
 
+  /connectors:
+    get:
+      operationId: listConnectors
+      summary: List the captures and sinks by name.
+      parameters: *list
+      responses:
+        "200":
+          description: One page of connectors.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [total, items]
+                properties:
+                  total: { type: integer }
+                  items: { type: array, items: { $ref: "#/components/schemas/Connector" } }
+        default: { $ref: "#/components/responses/Error" }
+  /connector:
+    parameters: [{ $ref: "#/components/parameters/Name" }]
+    delete:
+      operationId: removeConnector
+      summary: Remove a connector, and keep its table and topic.
+      parameters:
+        - { name: discard_backlog, in: query, description: Delete a capture's unpublished changes., schema: { type: boolean } }
+      responses:
+        "200":
+          description: "`removed` is false if a capture has yet to publish its backlog."
+          content:
+            application/json: { schema: { type: object, required: [removed], properties: { removed: { type: boolean } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /connector/pause:
+    parameters: [{ $ref: "#/components/parameters/Name" }]
+    post:
+      operationId: pauseConnector
+      summary: Pause a connector. A capture keeps collecting changes.
+      responses:
+        "204": { description: The connector is paused. }
+        default: { $ref: "#/components/responses/Error" }
+  /connector/resume:
+    parameters: [{ $ref: "#/components/parameters/Name" }]
+    post:
+      operationId: resumeConnector
+      summary: Resume a connector, retry its failed changes or records, and clear its warning.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                skip_failed: { type: boolean, description: Permanently skip the failed changes or records. }
+      responses:
+        "204": { description: The connector is not paused. }
+        default: { $ref: "#/components/responses/Error" }
+
   /subjects:
     get:
       operationId: listSubjects
@@ -690,7 +745,7 @@ components:
         node_id: { type: integer }
         permissions:
           type: array
-          description: "`describe` allows the overview, users and ACLs. `alter` allows changes to users, ACLs and transactions."
+          description: "`describe` allows the overview, users and ACLs. `alter` allows changes to users, ACLs, transactions and connectors."
           items: { enum: [describe, alter] }
     Overview:
       type: object
@@ -1003,6 +1058,28 @@ components:
         reason: { type: [string, "null"] }
         dead_at: { type: number }
         dead_letter_topic: { type: [string, "null"] }
+    Connector:
+      type: object
+      description: A row of the view `metadata_queue_connectors`; see docs/connectors.md.
+      required: [name, kind, table, topic, state, backlog, backlog_seconds, records, held, dead_letters, snapshot_rows,
+        snapshot_estimate, error, warning, role, options]
+      properties:
+        name: { type: string }
+        kind: { enum: [capture, sink] }
+        table: { type: string }
+        topic: { type: string }
+        state: { enum: [running, snapshot, paused, failed, removing] }
+        backlog: { $ref: "#/components/schemas/Int64" }
+        backlog_seconds: { type: [number, "null"] }
+        records: { type: integer }
+        held: { type: integer }
+        dead_letters: { type: integer }
+        snapshot_rows: { type: [integer, "null"] }
+        snapshot_estimate: { type: [integer, "null"] }
+        error: { type: [string, "null"] }
+        warning: { type: [string, "null"] }
+        role: { type: [string, "null"] }
+        options: { type: object, additionalProperties: true }
     SchemaFormat: { enum: [AVRO, PROTOBUF, JSON] }
     Transaction:
       type: object

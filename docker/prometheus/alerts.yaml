@@ -116,6 +116,35 @@ groups:
             workers, raise the topic's retention limits, or delete the group if it is unused. See "Retention" in
             docs/queues.md.
 
+      - alert: ConnectorFailed
+        expr: max by (job, connector, kind) (pgqueue_gateway_connector_state{state="failed"}) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.kind }} {{ $labels.connector }} has failed"
+          description: >-
+            Some or all changes do not reach their destination. Run pgqueue-gateway connectors list to see the reason.
+            The connector continues when its cause is removed. See docs/connectors.md.
+
+      - alert: ConnectorBacklogOld
+        expr: max by (job, connector, kind) (pgqueue_gateway_connector_backlog_seconds) > 300
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.kind }} {{ $labels.connector }} is {{ $value | humanizeDuration }} behind"
+          description: >-
+            The connector is paused, has failed or is not keeping up. A capture's backlog uses disk space, and retention
+            can delete a sink's backlog. Run pgqueue-gateway connectors list. See docs/connectors.md.
+
+      - alert: ConnectorWarning
+        expr: max by (job, connector, kind) (pgqueue_gateway_connector_warning) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The table and the topic of {{ $labels.kind }} {{ $labels.connector }} may differ"
+          description: >-
+            A table was truncated, a chosen column is missing, or retention deleted unread records. Run pgqueue-gateway
+            connectors list to see the warning, and pgqueue-gateway connectors resume to clear it.
+
       - alert: GroupPastTheEnd
         expr: kafka_consumergroup_ahead > 0
         for: 5m

@@ -273,7 +273,8 @@ BEGIN
         RETURN NULL;
     ELSIF NEW.is_requeued THEN
         NEW.is_requeued := false;
-    ELSIF pg_trigger_depth() > 1 THEN
+    -- A sink fires all deferred triggers just before its commit (connectors.md section 5).
+    ELSIF pg_trigger_depth() > 1 AND current_setting('pgqueue.is_committing', true) IS DISTINCT FROM 'on' THEN
         SET CONSTRAINTS __SCHEMA__.__PREFIX___kafka_outbox_position DEFERRED;
         NEW.is_requeued := true;
     ELSE

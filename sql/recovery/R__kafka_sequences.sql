@@ -57,7 +57,7 @@ DECLARE
     highest     bigint;
 BEGIN
     FOREACH table_name IN ARRAY ARRAY['content_type', 'topic', 'message', 'consumer_offset', 'message_group_lease',
-                                      'consumer_registration', 'kafka_outbox'] LOOP
+                                      'consumer_registration', 'kafka_outbox', 'kafka_change'] LOOP
         CONTINUE WHEN table_name <> only_table;
         id_sequence := pg_get_serial_sequence('__SCHEMA__.__PREFIX___' || table_name, 'id');
         CONTINUE WHEN id_sequence IS NULL;
@@ -76,6 +76,8 @@ BEGIN
                                 (SELECT max(commit_order) FROM __SCHEMA__.__PREFIX___kafka_outbox_commit),
                                 (SELECT max(job_id) FROM __SCHEMA__.__PREFIX___kafka_outbox), (SELECT max(id) FROM __SCHEMA__.__PREFIX___kafka_job),
                                 (SELECT max(job_id) FROM __SCHEMA__.__PREFIX___kafka_unique_key));
+        ELSIF table_name = 'kafka_change' THEN
+            highest := (SELECT max((SELECT max(s.id) FROM __SCHEMA__.__PREFIX___kafka_change s WHERE s.connector_id = c.id)) FROM __SCHEMA__.__PREFIX___kafka_connector c);
         ELSE
             EXECUTE format('SELECT max(id) FROM __SCHEMA__.__PREFIX___%s', table_name) INTO highest;
         END IF;

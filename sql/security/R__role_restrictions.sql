@@ -3,7 +3,7 @@
 -- step: checking the caller's restrictions
 -- For SECURITY DEFINER functions, in which current_user is the owner. Both the session user and the role of SET ROLE must pass, so
 -- that SET ROLE lifts no restriction. A role passes if it inherits no restriction, or one that allows both names. A NULL name is not
--- checked.
+-- checked. In the triggers that a sink fires, the sink's role must pass as well.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_authorize(consumer_group text, topic text)
 RETURNS void
 LANGUAGE plpgsql STABLE AS $$
@@ -13,7 +13,8 @@ BEGIN
     IF NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_role_restriction) THEN
         RETURN;
     END IF;
-    SELECT caller INTO denied FROM unnest(ARRAY[session_user, nullif(current_setting('role'), 'none')::name]) caller, __SCHEMA__.__PREFIX___kafka_role_restriction r
+    SELECT caller INTO denied FROM unnest(ARRAY[session_user, nullif(current_setting('role'), 'none')::name]
+        || ARRAY(SELECT c.running_as FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.running_as IS NOT NULL)) caller, __SCHEMA__.__PREFIX___kafka_role_restriction r
      WHERE pg_has_role(caller, r.role::oid, 'USAGE') AND NOT pg_has_role(caller, current_user, 'USAGE')
      GROUP BY caller
     HAVING NOT bool_or(($1 IS NULL OR $1 = ANY (r.consumer_groups) IS NOT FALSE) AND ($2 IS NULL OR $2 = ANY (r.topics) IS NOT FALSE)) LIMIT 1;

@@ -20,6 +20,10 @@ tests:
       - {series: 'kafka_consumergroup_current_offset{job="j", instance="a", consumergroup="q", topic="t", partition="0"}', values: 7x600}
       - {series: 'pgqueue_gateway_queue_oldest_seconds{job="j", instance="a", consumergroup="q", topic="t"}', values: 2x600}
       - {series: 'pgqueue_gateway_queue_records{job="j", instance="a", consumergroup="q", topic="t", state="dead"}', values: 0x10 9x570 4x20}
+      - {series: 'pgqueue_gateway_connector_state{job="j", instance="a", connector="c", kind="sink", state="running"}', values: 1x600}
+      - {series: 'pgqueue_gateway_connector_state{job="j", instance="a", connector="c", kind="sink", state="failed"}', values: 0x600}
+      - {series: 'pgqueue_gateway_connector_backlog_seconds{job="j", instance="a", connector="c", kind="sink"}', values: 20x600}
+      - {series: 'pgqueue_gateway_connector_warning{job="j", instance="a", connector="c", kind="sink"}', values: 0x600}
       # Some transaction is always open, but never the same one.
       - {series: 'pgqueue_gateway_open_transaction_offset{job="j", instance="a", topic="t", partition="0"}', values: 0+50x600}
       - {series: 'pgqueue_gateway_open_transaction_blocked_records{job="j", instance="a", topic="t", partition="0"}', values: 20x600}
@@ -52,6 +56,9 @@ tests:
       - {series: 'pgqueue_gateway_open_transaction_offset{job="j", instance="a", topic="t", partition="1"}', values: _x322 5 stale}
       - {series: 'pgqueue_gateway_open_transaction_offset{job="j", instance="b", topic="t", partition="1"}', values: _x323 5x9}
       - {series: 'pgqueue_gateway_open_transaction_blocked_records{job="j", instance="b", topic="t", partition="1"}', values: _x323 1+10x9}
+      - {series: 'pgqueue_gateway_connector_state{job="j", instance="a", connector="c", kind="sink", state="failed"}', values: 1x600}
+      - {series: 'pgqueue_gateway_connector_backlog_seconds{job="j", instance="a", connector="c", kind="sink"}', values: 0+300x600}
+      - {series: 'pgqueue_gateway_connector_warning{job="j", instance="a", connector="c", kind="sink"}', values: 1x600}
       - {series: 'kafka_consumergroup_ahead{job="j", instance="a", consumergroup="h", topic="t", partition="0"}', values: 3x600}
       - {series: 'pgqueue_gateway_time_partitions_ahead{job="j", instance="a"}', values: 0x600}
       - {series: 'pgqueue_gateway_oldest_snapshot_seconds{job="j", instance="a", holder="session"}', values: 0+300x600}
@@ -72,6 +79,9 @@ tests:
           - {labels: '{alertname="QueueBacklogOld"}', value: 1}
           - {labels: '{alertname="QueueRecordsDead"}', value: 1}
           - {labels: '{alertname="QueueRecordsExpired"}', value: 1}
+          - {labels: '{alertname="ConnectorFailed"}', value: 1}
+          - {labels: '{alertname="ConnectorBacklogOld"}', value: 1}
+          - {labels: '{alertname="ConnectorWarning"}', value: 1}
           - {labels: '{alertname="GroupPastTheEnd"}', value: 1}
           - {labels: '{alertname="NoTimePartitionAhead"}', value: 1}
           - {labels: '{alertname="SnapshotHeld"}', value: 2}

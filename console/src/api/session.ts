@@ -15,7 +15,7 @@ export function useDenial(allowed = true, permission = ""): string | undefined {
   return allowed ? undefined : `You need the ${permission}.`;
 }
 
-/** Like `useDenial`, for changes to users, ACLs and transactions. */
+/** Like `useDenial`, for changes to users, ACLs, transactions and connectors. */
 export function useClusterDenial(): string | undefined {
   return useDenial(useSession().permissions.includes("alter"), "ALTER permission on the cluster");
 }

@@ -4,6 +4,7 @@ type Schemas = components["schemas"];
 
 export type Acl = Schemas["Acl"];
 export type Config = Schemas["Config"];
+export type Connector = Schemas["Connector"];
 export type Finding = Schemas["Finding"];
 export type Group = Schemas["Group"];
 export type GroupSummary = Schemas["GroupSummary"];

@@ -1,6 +1,7 @@
 import { useEffect } from "react";
 import { useSession } from "../api/session";
 import { href, navigate, usePageName, useParams, type PageName } from "../lib/router";
+import { ConnectorsPage } from "../pages/connectors/ConnectorsPage";
 import { GroupPage } from "../pages/groups/GroupPage";
 import { GroupsPage } from "../pages/groups/GroupsPage";
 import { OverviewPage } from "../pages/overview/OverviewPage";
@@ -38,6 +39,8 @@ export function Routes() {
       ) : (
         <QueuePage group={group} topic={topic} />
       );
+    case "connectors":
+      return <ConnectorsPage />;
     case "schemas":
       return <SchemasPage />;
     case "schema":

@@ -18,6 +18,7 @@ const ITEMS = [
   { page: "topics", label: "Topics", detail: "topic" },
   { page: "groups", label: "Groups", detail: "group" },
   { page: "queues", label: "Queues", detail: "queue" },
+  { page: "connectors", label: "Connectors" },
   { page: "schemas", label: "Schemas", detail: "schema" },
   { page: "transactions", label: "Transactions" },
   { page: "users", label: "Users", needsDescribe: true },

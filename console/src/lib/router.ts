@@ -13,6 +13,7 @@ export type PageName =
   | "group"
   | "queues"
   | "queue"
+  | "connectors"
   | "schemas"
   | "schema"
   | "transactions"

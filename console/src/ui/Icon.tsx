@@ -3,6 +3,7 @@ const PATHS = {
   topics: "M12 3 3 8l9 5 9-5zM3 12l9 5 9-5M3 16l9 5 9-5",
   groups: "M3 9h6v6H3zM15 3h6v6h-6zM15 15h6v6h-6zM9 12h3M15 6h-3v12h3",
   queues: "M3 13h5l2 3h4l2-3h5M3 13l3-8h12l3 8v6H3z",
+  connectors: "M3 5h8v14H3zM3 10h8M3 14h8M14 12h7l-3-3M21 12l-3 3",
   schemas: "M9 4C4 4 9 12 4 12c5 0 0 8 5 8M15 4c5 0 0 8 5 8-5 0 0 8-5 8",
   transactions: "M4 8h16l-4-4M20 16H4l4 4",
   users: "M12 4a4 4 0 1 0 0 8 4 4 0 0 0 0-8M4 21c0-7 16-7 16 0",

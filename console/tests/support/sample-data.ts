@@ -4,7 +4,7 @@ import { numbered, ORDER_AVRO, ORDER_PROTOBUF } from "./payloads";
 const ITEMS = ["green tea", "espresso beans", "oat milk", "scones", "marmalade", "teapot", "filter papers"];
 const STATUSES = ["paid", "shipped", "paid", "created", "refunded"];
 
-/** Creates a small shop's topics, groups, queue, schemas, transaction and ACLs, so that every view has data. */
+/** Creates a small shop's topics, groups, queue, capture, schemas, transaction and ACLs, so that every view has data. */
 export async function createSampleData(clients: Clients) {
   await clients.createTopic("orders", 3, { "retention.ms": "2592000000" });
   await clients.createTopic("customers", 6, { "cleanup.policy": "compact" });
@@ -26,6 +26,7 @@ export async function createSampleData(clients: Clients) {
   await clients.joinGroup("shipping", "orders");
   await clients.reject("mailers", "emails", 3, "550 5.1.1 The mailbox does not exist");
   await clients.sql("SELECT FROM queue.metadata_queue_receive('mailers', 'emails', 4, '1 hour')");
+  await clients.sql("CREATE TABLE products (id int PRIMARY KEY); SELECT queue.metadata_queue_capture('products')");
   await clients.openTransaction("checkout-7", "payments", "pending");
 
   const note = { name: "note", type: ["null", "string"], default: null };

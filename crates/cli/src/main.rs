@@ -2,6 +2,7 @@
 
 mod check;
 mod connection_limit;
+mod connectors;
 mod convert;
 mod datahub;
 mod dev;
@@ -100,6 +101,7 @@ fn run_command(command: Command, kafka: KafkaConfig) -> Result<(), Failure> {
         Command::Lag(options) => runtime.block_on(lag::run(options)),
         Command::Top(database) => runtime.block_on(top::run(database)),
         Command::Redrive(options) => runtime.block_on(redrive::run(options)),
+        Command::Connectors(command) => runtime.block_on(connectors::run(command)),
         Command::Schemas(command) => runtime.block_on(schemas::run(command)),
         Command::Users(options) => runtime.block_on(users::run(options)),
         Command::Health(options) => runtime.block_on(health::run(options)),

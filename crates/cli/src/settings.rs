@@ -10,6 +10,7 @@ use gateway::{DEFAULT_ITERATIONS, ITERATIONS, config::Config};
 use store::PostgresConfig;
 
 use crate::{
+    connectors::ConnectorsCommand,
     convert::ConvertOptions,
     datahub, environment,
     failure::Failure,
@@ -103,6 +104,11 @@ pub(crate) enum Command {
     /// A record that is still in its topic becomes ready again for its group alone. An expired record is published
     /// again if its dead letter has a copy. If the command is interrupted, run it again to continue.
     Redrive(RedriveOptions),
+    /// List, pause, resume or remove captures and sinks
+    ///
+    /// Create them with the SQL functions `metadata_queue_capture` and `metadata_queue_sink`.
+    #[command(subcommand)]
+    Connectors(ConnectorsCommand),
     /// Import or export the schema registry's contents
     #[command(subcommand)]
     Schemas(SchemasCommand),
@@ -297,6 +303,7 @@ fn check(cli: &Cli) -> Result<(), Failure> {
         | Command::Topics(_)
         | Command::Lag(_)
         | Command::Redrive(_)
+        | Command::Connectors(_)
         | Command::Schemas(_)
         | Command::Top(_)
         | Command::Users(_)

@@ -23,7 +23,7 @@ pub(crate) use ready::prepare;
 const FIRST_SLOTS: Duration = Duration::from_secs(2);
 
 /// What each gateway does for itself.
-const OWN: [Periodic<Shared>; 15] = [
+const OWN: [Periodic<Shared>; 16] = [
     Periodic {
         name: "check the PostgreSQL connection",
         period: |_| Duration::from_secs(2),
@@ -132,6 +132,13 @@ const OWN: [Periodic<Shared>; 15] = [
         run: |shared| Box::pin(async move { shared.store.log.empty_outbox().await.map(|()| Next::InTime) }),
     },
     Periodic {
+        name: "start and stop the captures and sinks",
+        period: |_| Duration::from_secs(1),
+        turn: always,
+        wake: tenure_changed,
+        run: |shared| Box::pin(reconcile_connectors(shared)),
+    },
+    Periodic {
         // Of the groups that it coordinates.
         name: "expire committed offsets",
         period: |shared| Duration::from_millis(shared.config.groups.offsets_retention_check_interval_ms),
@@ -176,6 +183,11 @@ pub(crate) fn start(shared: &Arc<Shared>, prepared: bool) {
     for task in ENDLESS {
         until_the_end(shared, task(shared.clone()));
     }
+    let stopping = shared.clone();
+    shared.shutdown.spawn(async move {
+        stopping.shutdown.ending().await;
+        stopping.connectors.stop();
+    });
 }
 
 pub(crate) fn until_the_end(shared: &Shared, task: impl Future<Output = ()> + Send + 'static) {
@@ -206,6 +218,11 @@ fn tenure_changed(shared: &Shared) -> BoxFuture<'_, ()> {
     let mut tenure = shared.membership.subscribe();
     // The membership is the gateway's own, so the channel is never closed.
     Box::pin(async move { drop(tenure.changed().await) })
+}
+
+/// A connector runs on the gateway that would coordinate a group with its name.
+async fn reconcile_connectors(shared: Arc<Shared>) -> Result<Next, StoreError> {
+    shared.connectors.reconcile(|name| shared.membership.slot_of(name).is_ok()).await.map(|()| Next::InTime)
 }
 
 async fn look_at_acls(shared: Arc<Shared>) -> Result<Next, StoreError> {

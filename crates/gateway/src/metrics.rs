@@ -140,6 +140,7 @@ impl Collector for Scrape {
         self.partitions(text)?;
         self.groups(text)?;
         self.queues(text)?;
+        self.connectors(text)?;
         self.postgres(text)?;
         self.clients(text)?;
         self.reading.usage.iter().try_for_each(|usage| tables(text, usage))
@@ -271,6 +272,28 @@ impl Scrape {
         text.counter(defs::QUEUE_EXPIRED_RECORDS, each().map(|(labels, of)| (labels, of.expired.unsigned_abs())))
     }
 
+    fn connectors(&self, text: &mut Text) -> fmt::Result {
+        let connectors = || self.reading.connectors.iter().flatten();
+        let states = connectors().flat_map(|of| {
+            ["running", "snapshot", "paused", "failed", "removing"].map(|state| {
+                ([("connector", of.name.as_str()), ("kind", &of.kind), ("state", state)], i32::from(of.state == state))
+            })
+        });
+        text.gauge(defs::CONNECTOR_STATE, states)?;
+        let each = || connectors().map(|of| ([("connector", of.name.as_str()), ("kind", &of.kind)], of));
+        text.gauge(defs::CONNECTOR_BACKLOG, each().map(|(labels, of)| (labels, of.backlog)))?;
+        let seconds = each().map(|(labels, of)| (labels, of.backlog_seconds.unwrap_or_default()));
+        text.gauge(defs::CONNECTOR_BACKLOG_SECONDS, seconds)?;
+        text.counter(defs::CONNECTOR_RECORDS, each().map(|(labels, of)| (labels, of.records.unsigned_abs())))?;
+        text.gauge(defs::CONNECTOR_HELD_CHANGES, each().map(|(labels, of)| (labels, of.held)))?;
+        text.counter(
+            defs::CONNECTOR_DEAD_LETTERS,
+            each().map(|(labels, of)| (labels, of.dead_letters.unsigned_abs())),
+        )?;
+        text.gauge(defs::CONNECTOR_SNAPSHOT_ROWS, each().filter_map(|(labels, of)| Some((labels, of.snapshot_rows?))))?;
+        text.gauge(defs::CONNECTOR_WARNING, each().map(|(labels, of)| (labels, i32::from(of.warning.is_some()))))
+    }
+
     /// Under the names that clients have for them, beside which those of the gateway stay what they are.
     fn clients(&self, text: &mut Text) -> fmt::Result {
         let is_ours = |name: &str| ["kafka_", "pgqueue_gateway_", "process_"].iter().any(|ours| name.starts_with(ours));
@@ -295,6 +318,7 @@ impl Scrape {
         text.gauge(defs::POOL_CONNECTIONS_MAX, most)?;
         let reading = &self.reading;
         let read = [
+            ("connectors", reading.connectors.is_some()),
             ("ends", reading.ends.is_some()),
             ("groups", reading.groups.is_some()),
             ("lag", reading.lag.is_some()),

@@ -7,6 +7,7 @@ pub(crate) mod acls;
 mod advertised;
 mod caller;
 pub(crate) mod configs;
+pub(crate) mod connectors;
 pub mod declared_topics;
 pub(crate) mod decode;
 pub mod diagnostics;
@@ -20,7 +21,6 @@ pub(crate) mod produce;
 pub(crate) mod progress;
 pub(crate) mod queues;
 pub(crate) mod records;
-mod schema_id;
 pub(crate) mod schemas;
 mod shared;
 pub(crate) mod stalled_producers;
@@ -29,6 +29,8 @@ pub(crate) mod topic_details;
 pub(crate) mod topics;
 pub(crate) mod transactions;
 pub(crate) mod users;
+
+use registry::schema_id;
 
 pub(crate) use self::{
     caller::{Caller, MutationQuota},

@@ -5,6 +5,7 @@
 
 pub mod limits;
 pub mod name;
+pub mod schema_id;
 
 mod archive;
 mod cache;

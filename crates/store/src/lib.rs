@@ -13,6 +13,7 @@ mod browse;
 mod catalog;
 mod cluster;
 mod config;
+mod connectors;
 mod contention;
 mod conversion;
 mod database;
@@ -44,6 +45,10 @@ pub use catalog::{
 };
 pub use cluster::{Cluster, Heartbeat, Leadership, Node, Slot, SlotLease, Slots, StalledSessions};
 pub use config::{AppendConfig, NewTopicRetention, PostgresConfig, ReplicaConfig, RetentionConfig, StoreConfig};
+pub use connectors::{
+    Change, ChangeCursor, Changes, Chunk, Connector, ConnectorCommand, ConnectorError, ConnectorStatus, Connectors,
+    OutgoingRecord, Publication, SinkBatch, SinkOffsets, SnapshotProgress,
+};
 pub use contention::WriteLimits;
 pub use conversion::Conversion;
 pub use database::{PoolUse, Tables};

@@ -16,6 +16,9 @@ use crate::{
 // SQL that reads them has literals. Changing either value needs a migration.
 const _: () = assert!(priority::RECORD == 5 && MAX_PRIORITY == 9);
 
+/// The characters that are kept of a captured row that is too large. They usually include its key.
+const ROW_PREFIX_LENGTH: usize = 100_000;
+
 static CONSTANTS: LazyLock<HashMap<&str, String>> = LazyLock::new(|| {
     let internal_topics = Vec::from_iter(wire::INTERNAL_TOPICS.iter().map(|name| format!("'{name}'")));
     HashMap::from([
@@ -33,6 +36,7 @@ static CONSTANTS: LazyLock<HashMap<&str, String>> = LazyLock::new(|| {
         ("MAX_PRIORITY", MAX_PRIORITY.to_string()),
         ("MAX_TOPIC_NAME_LENGTH", wire::MAX_TOPIC_NAME_LEN.to_string()),
         ("INTERNAL_TOPICS", internal_topics.join(", ")),
+        ("ROW_PREFIX_LENGTH", ROW_PREFIX_LENGTH.to_string()),
         ("DEFAULT_PRIORITY", priority::RECORD.to_string()),
         ("DEFAULT_PARTITIONS", defaults::PARTITIONS.to_string()),
         ("DEFAULT_PARTITIONER", defaults::PARTITIONER.to_owned()),

@@ -11,7 +11,7 @@ import { Segments } from "../../ui/Segments";
 import { Empty, Loaded } from "../../ui/states";
 import { Table, type Column } from "../../ui/Table";
 import { JobActions } from "./JobActions";
-import { Reason } from "./Reason";
+import { Reason } from "../../ui/Reason";
 
 const LIMIT = 50;
 const STATES = [

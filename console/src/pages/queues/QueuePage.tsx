@@ -14,7 +14,7 @@ import { Empty, Loaded } from "../../ui/states";
 import { GroupSettings } from "./GroupSettings";
 import { Jobs } from "./Jobs";
 import { PauseButton } from "./PauseButton";
-import { Reason } from "./Reason";
+import { Reason } from "../../ui/Reason";
 import { RedriveDialog } from "./RedriveDialog";
 import { Schedules } from "./Schedules";
 

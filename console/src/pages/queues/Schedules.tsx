@@ -5,7 +5,7 @@ import { Name } from "../../ui/Name";
 import { Section } from "../../ui/Page";
 import { Loaded } from "../../ui/states";
 import { Table } from "../../ui/Table";
-import { Reason } from "./Reason";
+import { Reason } from "../../ui/Reason";
 
 const LIMIT = 500;
 

@@ -13,6 +13,8 @@ mod clients;
 mod commands;
 mod connection_limits;
 mod connection_strings;
+mod connector_history;
+mod connectors;
 mod console_records;
 mod credential_access;
 mod cut_off;

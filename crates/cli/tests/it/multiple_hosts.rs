@@ -1,6 +1,6 @@
 //! Which of the hosts in a database URL the gateway uses (storage.md D16).
 
-mod fixture;
+pub mod fixture;
 
 use std::{
     os::unix::{fs::MetadataExt, process::CommandExt},

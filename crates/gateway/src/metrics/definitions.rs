@@ -126,14 +126,33 @@ metrics! {
         QUEUE_EXPIRED_RECORDS: Counter, "pgqueue_gateway_queue_expired_records", ["consumergroup", "topic"],
             "Records that retention removed before the group had finished them";
     }
+    "Captures and sinks" {
+        CONNECTOR_STATE: Gauge, "pgqueue_gateway_connector_state", ["connector", "kind", "state"],
+            "1 for the current state (running, snapshot, paused, failed or removing) of each capture or sink that is \
+             assigned to this gateway, and 0 for the other states";
+        CONNECTOR_BACKLOG: Gauge, "pgqueue_gateway_connector_backlog", ["connector", "kind"],
+            "Unpublished changes of a capture, counted up to one million, or the consumer lag of a sink";
+        CONNECTOR_BACKLOG_SECONDS: Gauge, "pgqueue_gateway_connector_backlog_seconds", ["connector", "kind"],
+            "Age of the oldest change or record in the backlog; 0 if there is none";
+        CONNECTOR_RECORDS: Counter, "pgqueue_gateway_connector_records", ["connector", "kind"],
+            "Records that a capture has published or a sink has written";
+        CONNECTOR_HELD_CHANGES: Gauge, "pgqueue_gateway_connector_held_changes", ["connector", "kind"],
+            "Changes that a capture cannot publish";
+        CONNECTOR_DEAD_LETTERS: Counter, "pgqueue_gateway_connector_dead_letters", ["connector", "kind"],
+            "Records that a sink has sent to its dead-letter topic";
+        CONNECTOR_SNAPSHOT_ROWS: Gauge, "pgqueue_gateway_connector_snapshot_rows", ["connector", "kind"],
+            "Rows that the latest snapshot of a capture has read";
+        CONNECTOR_WARNING: Gauge, "pgqueue_gateway_connector_warning", ["connector", "kind"],
+            "1 if the connector has a warning, such as a truncated table, until it is resumed; otherwise 0";
+    }
     "PostgreSQL connections and metric queries" {
         POOL_CONNECTIONS: Gauge, "pgqueue_gateway_pool_connections", ["pool", "state"],
             "Open PostgreSQL connections, by pool and state (used or idle)";
         POOL_CONNECTIONS_MAX: Gauge, "pgqueue_gateway_pool_connections_max", ["pool"],
             "Maximum size of each connection pool, derived from --db-max-connections";
         READING_SUCCESS: Gauge, "pgqueue_gateway_reading_success", ["part"],
-            "1 if the latest PostgreSQL query for a set of metrics (ends, groups, lag, queues or tables) succeeded; 0 \
-             if it failed and those metrics are omitted";
+            "1 if the latest PostgreSQL query for a set of metrics (connectors, ends, groups, lag, queues or tables) \
+             succeeded; 0 if it failed and those metrics are omitted";
         READING_DURATION_SECONDS: Gauge, "pgqueue_gateway_reading_duration_seconds", [],
             "Total duration of the latest PostgreSQL queries for metrics";
     }

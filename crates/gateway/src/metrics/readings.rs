@@ -8,7 +8,7 @@ use std::{
 };
 
 use groups::{ClassicGroupState, ConsumerGroupState};
-use store::{Lag, PartitionKey, QueueDepth, Store, StoreError, Usage};
+use store::{ConnectorStatus, Lag, PartitionKey, QueueDepth, Store, StoreError, Usage};
 use tokio::{
     sync::{Mutex as AsyncMutex, oneshot},
     time::{Instant, timeout},
@@ -37,6 +37,8 @@ pub(crate) struct Reading {
     pub(super) lag: Option<Vec<GroupLag>>,
     /// Of the same groups.
     pub(super) queues: Option<Vec<QueueDepth>>,
+    /// The captures and sinks that are assigned to this gateway.
+    pub(super) connectors: Option<Vec<ConnectorStatus>>,
     /// Of the partitions that are led here.
     pub(super) ends: Option<Vec<PartitionEnds>>,
     /// The same partitions, if they have an open transaction. Bounded separately, so that each keeps its labels.
@@ -115,6 +117,7 @@ impl Readings {
         Reading {
             all_lag,
             queues,
+            connectors: found("connector states", self.connectors().await),
             lag,
             open_transactions: bounded(open_transactions, self.max_series),
             ends: ends.map(|ends| bounded(ends.into_iter(), self.max_series)),
@@ -130,6 +133,12 @@ impl Readings {
         groups.dedup();
         groups.retain(|group| self.coordinator.check_owned(group).is_ok());
         Ok(bounded(self.store.queues.depths(&groups).await?.into_iter(), self.max_series))
+    }
+
+    async fn connectors(&self) -> Result<Vec<ConnectorStatus>, StoreError> {
+        let mut connectors = self.store.connectors.statuses().await?;
+        connectors.retain(|connector| self.coordinator.check_owned(&connector.name).is_ok());
+        Ok(connectors)
     }
 
     async fn ends(&self) -> Result<Vec<PartitionEnds>, StoreError> {

@@ -25,8 +25,8 @@ mod tests {
 
     use regex::Regex;
     use store::{
-        LogCounts, OldestSnapshot, PoolUse, QueueDepth, ReplicaReads, ReplicaState, ReplicaStatus, TableUsage,
-        TimeCoverage, Usage,
+        ConnectorStatus, LogCounts, OldestSnapshot, PoolUse, QueueDepth, ReplicaReads, ReplicaState, ReplicaStatus,
+        TableUsage, TimeCoverage, Usage,
     };
     use wire::ErrorCode;
 
@@ -79,6 +79,7 @@ mod tests {
                 all_lag: None,
                 lag: Some(vec![lag]),
                 queues: Some(vec![QueueDepth::default()]),
+                connectors: Some(vec![ConnectorStatus { snapshot_rows: Some(1), ..ConnectorStatus::default() }]),
                 ends: Some(vec![ends.clone()]),
                 open_transactions: vec![ends],
                 groups: Some([("Stable", 1)].into()),

@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeSet, fmt};
 
-use store::{AccessLevel, CredentialAccess, ReplicaState, ReplicaStatus, SchemaStatus, Store, StoreError};
+use store::{
+    AccessLevel, ConnectorStatus, CredentialAccess, ReplicaState, ReplicaStatus, SchemaStatus, Store, StoreError,
+};
 
 use super::declared_topics;
 use crate::config::{DeclaredTopic, ServerConfig};
@@ -36,9 +38,25 @@ pub struct SetupReport {
     pub is_usable: bool,
 }
 
+/// A connector whose backlog is older is not keeping up.
+const MAX_BACKLOG_SECONDS: f64 = 300.0;
+
 /// The words with which remedies begin.
-const IMPERATIVES: [&str; 11] =
-    ["add", "for bulk writes,", "give", "grant", "restore", "run", "separate", "set", "start", "unschedule", "use"];
+const IMPERATIVES: [&str; 13] = [
+    "add",
+    "call",
+    "create",
+    "for bulk writes,",
+    "give",
+    "grant",
+    "restore",
+    "run",
+    "separate",
+    "set",
+    "start",
+    "unschedule",
+    "use",
+];
 
 impl Label {
     fn of(self, text: impl fmt::Display) -> Finding {
@@ -133,7 +151,7 @@ fn of_credential_access(access: &CredentialAccess) -> Finding {
     label.of(&access.description)
 }
 
-/// Checks the topics, groups and read replicas of a usable database.
+/// Checks the topics, groups, connectors and read replicas of a usable database.
 ///
 /// # Errors
 /// The tables cannot be queried.
@@ -150,11 +168,32 @@ pub async fn check_data(store: &Store, declared: &[DeclaredTopic]) -> Result<Vec
              run `pgqueue-gateway convert {topic} --to rows`, then reset the group's offsets to read them"
         ))
     }));
+    match store.connectors.statuses().await {
+        Ok(connectors) => findings.extend(connectors.iter().flat_map(of_connector)),
+        Err(error) => findings.push(Label::Warning.of(format_args!("cannot check the captures and sinks: {error}"))),
+    }
     match store.replicas.check().await {
         Ok(replicas) => findings.extend(replicas.iter().map(of_replica)),
         Err(error) => findings.push(Label::Warning.of(format_args!("cannot check the read replicas: {error}"))),
     }
     Ok(findings)
+}
+
+fn of_connector(connector: &ConnectorStatus) -> impl Iterator<Item = Finding> {
+    let ConnectorStatus { kind, name, state, backlog, backlog_seconds, error, warning, .. } = connector;
+    let remedy = match state.as_str() {
+        "paused" => "run `pgqueue-gateway connectors resume` or remove it",
+        _ => "start a gateway if none is running, or see docs/connectors.md#a-growing-backlog",
+    };
+    let old_backlog =
+        backlog_seconds.filter(|seconds| *seconds > MAX_BACKLOG_SECONDS && error.is_none()).map(|seconds| {
+            format!(
+                "it is {state} and has {backlog} unprocessed changes, the oldest for {:.0} minutes; {remedy}",
+                seconds / 60.0
+            )
+        });
+    let problems = [error.clone(), old_backlog, warning.clone()].into_iter().flatten();
+    problems.map(move |problem| Label::Warning.of(format_args!("{kind} {name}: {problem}")))
 }
 
 fn of_replica(ReplicaStatus { address, state, lag, .. }: &ReplicaStatus) -> Finding {

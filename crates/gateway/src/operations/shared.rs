@@ -32,7 +32,8 @@ pub(crate) struct Shared {
     pub(crate) membership: Arc<Membership>,
     pub(crate) coordinator: Arc<Coordinator>,
     pub(crate) metrics: Metrics,
-    pub(crate) registry: Registry,
+    pub(crate) registry: Arc<Registry>,
+    pub(crate) connectors: connectors::Workers,
     pub(crate) schema_watch: SchemaWatch,
     pub(crate) stalled_producers: StalledProducers,
 }
@@ -71,6 +72,7 @@ impl Shared {
         let coordinator =
             Coordinator::new(&config, store.clone(), membership.clone(), authorizer.clone(), shutdown.clone());
         let authenticator = Authenticator::new(&config, store.security.clone());
+        let registry = Arc::new(Registry::new(store.registry.clone()));
         Self {
             metrics: Metrics::new(apis, &config, store.clone(), coordinator.clone(), shutdown.clone()),
             endpoints: Endpoints { listeners, advertised_changed: Notify::new(), tls, authenticator },
@@ -81,7 +83,8 @@ impl Shared {
                 log_limit: LogLimit::default(),
             },
             resolver: Resolver::new(store.clone()),
-            registry: Registry::new(store.registry.clone()),
+            connectors: connectors::Workers::new(store.clone(), registry.clone()),
+            registry,
             schema_watch: SchemaWatch::default(),
             stalled_producers: StalledProducers::default(),
             readiness: Readiness::default(),

@@ -20,7 +20,17 @@ pub(crate) fn enable(config: &mut Config) {
 /// Fails if a query behind a list fails, for example for lack of a privilege.
 pub(crate) fn read_every_list(gateway: &TestGateway) {
     let api = Api::of(gateway);
-    for list in ["topics", "groups", "groups?stuck=true", "queues", "subjects", "transactions", "users", "findings"] {
+    for list in [
+        "topics",
+        "groups",
+        "groups?stuck=true",
+        "queues",
+        "connectors",
+        "subjects",
+        "transactions",
+        "users",
+        "findings",
+    ] {
         api.get(&format!("/{list}"));
     }
     assert!(api.get("/overview")["postgres"]["table_bytes"].is_number());

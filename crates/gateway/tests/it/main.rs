@@ -12,6 +12,7 @@ mod client_quotas;
 mod clock;
 mod cluster_admin;
 mod configs;
+mod connectors;
 mod console;
 mod consumer_protocol;
 mod coordinators;

@@ -47,6 +47,7 @@ async fn the_documented_privileges_are_enough_to_serve() {
     everything_is_answered(&gateway).await;
     crate::console::read_every_list(&gateway);
     crate::console::jobs::list_and_change_jobs(&gateway).await;
+    crate::connectors::copy_a_table(&mut as_owner).await;
     what_a_gateway_does_by_itself(&Store::connect(StoreConfig::new(&url)).unwrap(), &mut as_owner).await;
 
     let (_database, in_time) = gateway.stop().await;

@@ -6,12 +6,13 @@ use std::{
     time::Duration,
 };
 
-use postgres_transport::PipelinedTransaction;
-use sqlx::{Connection, PgConnection, PgPool, Postgres, Row, pool::PoolConnection};
+use postgres_transport::{Bound, PipelinedTransaction};
+use sqlx::{AssertSqlSafe, Connection, PgConnection, PgPool, Postgres, Row, pool::PoolConnection};
 use tokio::{sync::OnceCell, time::timeout};
 
 use super::{
-    encoding::Encoding, pool::PoolUse, pooler, primary::Primary, replica_pool::ReplicaPool, session, tables::Tables,
+    encoding::Encoding, pool::PoolUse, pooler, primary::Primary, replica_pool::ReplicaPool, session,
+    settings::Settings, tables::Tables,
 };
 use crate::{config::StoreConfig, contention::Contention, error::StoreError};
 
@@ -192,6 +193,11 @@ impl Database {
         connection: &'c mut PgConnection,
     ) -> Result<PipelinedTransaction<'c>, StoreError> {
         Ok(PipelinedTransaction::begin(connection, self.is_pooled()).await?)
+    }
+
+    /// The statement that must follow `RESET ALL`.
+    pub(crate) fn restore_settings(&self) -> Bound {
+        Bound::new(sqlx::query(AssertSqlSafe(Settings::new(&self.inner.config.postgres).restore_sql())))
     }
 
     /// Nothing while no server was the primary yet.

@@ -81,6 +81,14 @@ impl Settings {
         }
     }
 
+    /// Applies the settings of the session and of the transaction again, after `RESET ALL`.
+    pub(super) fn restore_sql(&self) -> String {
+        let session = [("application_name", "pgqueue-gateway"), ("default_transaction_isolation", "read committed")];
+        let session = session.into_iter().chain([("idle_session_timeout", "0"), ("TimeZone", "UTC")]);
+        let session = Vec::from_iter(session.map(|(name, value)| assignment(name, value, false))).join(", ");
+        format!("SELECT WHERE num_nulls({session}, {}, {DURABLE_COMMIT}, {IS_GATEWAY}) < 0", self.assignments(false))
+    }
+
     fn assignments(&self, local: bool) -> String {
         self.0.iter().map(|(name, value)| assignment(name, value, local)).collect::<Vec<_>>().join(", ")
     }

@@ -199,6 +199,21 @@ tables! {
     kafka_outbox_commit,
     /// Function: (name, from, to) → nothing; makes a time partition of message.
     kafka_add_time_partition,
+    // The tables, views and functions of captures and sinks.
+    kafka_connector,
+    kafka_connector_access,
+    connectors,
+    kafka_change,
+    kafka_change_id_seq,
+    kafka_table_layout,
+    kafka_layout_hash,
+    kafka_layout_of_table,
+    kafka_run_as_creator,
+    kafka_outbox,
+    kafka_outbox_key,
+    pause_connector,
+    resume_connector,
+    remove_connector,
 }
 
 impl Tables {

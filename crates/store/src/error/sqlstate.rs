@@ -65,6 +65,25 @@ fn kind_of_class(class: &str) -> fn(String) -> StoreError {
     }
 }
 
+/// The cause of an error in a statement on a user's table.
+pub(crate) enum CreatorFault {
+    /// The values of a row, according to a type, a constraint, a policy or a trigger.
+    Row,
+    /// A row in relation to others: a foreign key, unique or exclusion constraint.
+    RowConflict,
+    Contended,
+    Other,
+}
+
+pub(crate) fn creator_fault(sqlstate: &str) -> CreatorFault {
+    match (sqlstate, kind(sqlstate, "")(String::new())) {
+        ("23001" | "23503" | "23505" | "23P01", _) => CreatorFault::RowConflict,
+        (_, StoreError::Refused(_)) => CreatorFault::Row,
+        (_, StoreError::Contended(_)) => CreatorFault::Contended,
+        _ => CreatorFault::Other,
+    }
+}
+
 /// What is wrong, and what to do.
 pub(crate) const POOLER_LOSES_STATEMENTS: &str = "the connection pooler is in transaction mode and does not track \
      prepared statements; set pool_mode to session for this database, or use PgBouncer 1.21 or later with \

@@ -22,7 +22,7 @@ pub(crate) use copy::CopyEncoder;
 pub(crate) use decode::{RecordRow, Segment, Stored, Value};
 pub use encode::PayloadCompression;
 pub(crate) use encode::{Placement, RowCursor, RowMaker};
-pub(crate) use headers::Header;
+pub(crate) use headers::{Header, encode as encode_headers};
 pub(crate) use schedule::SCHEDULING_HEADERS;
 pub use schedule::{MAX_PRIORITY, Schedule, Scheduling};
 pub use storage_format::{STORAGE_FORMAT, StorageFormat};

@@ -1,6 +1,7 @@
 //! The API's routes. Each handler converts a request to an operation, and its result to JSON.
 
 mod configs;
+mod connectors;
 mod groups;
 mod jobs;
 mod overview;
@@ -45,6 +46,7 @@ pub(super) fn router(console: &Arc<Console>) -> Router<Arc<Console>> {
         .route("/queue/jobs", on(Method::GET, jobs::list))
         .route("/queue/dead-records", on(Method::GET, queues::dead_records))
         .route("/schedules", on(Method::GET, jobs::schedules))
+        .route("/connectors", on(Method::GET, connectors::list))
         .route("/subjects", on(Method::GET, schemas::list))
         .route("/subject", on(Method::GET, schemas::describe))
         .route("/subject/version", on(Method::GET, schemas::version))
@@ -69,6 +71,9 @@ pub(super) fn router(console: &Arc<Console>) -> Router<Arc<Console>> {
         .route("/queue/redrive", on(Method::POST, queues::redrive))
         .route("/jobs/cancel", on(Method::POST, jobs::cancel))
         .route("/jobs/reschedule", on(Method::POST, jobs::reschedule))
+        .route("/connector", on(Method::DELETE, connectors::remove))
+        .route("/connector/pause", on(Method::POST, connectors::pause))
+        .route("/connector/resume", on(Method::POST, connectors::resume))
         .route("/transactions/abort", on(Method::POST, transactions::abort))
         .route("/user", on(Method::PUT, security::set_user))
         .route("/user", on(Method::DELETE, security::delete_user))

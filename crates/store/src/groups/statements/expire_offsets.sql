@@ -25,6 +25,8 @@ WITH past AS MATERIALIZED (
                 AND (p.consumer_group, p.topic_id) NOT IN (SELECT group_id, topic_id FROM needed) END
         -- A queue's offsets never expire, as in Kafka's share groups.
         AND NOT EXISTS (SELECT FROM {kafka_queue} q WHERE q.consumer_group = p.consumer_group AND q.topic_id = p.topic_id)
+        -- Nor do a sink's, which would write its records again.
+        AND NOT EXISTS (SELECT FROM {kafka_connector} c WHERE c.name = p.consumer_group AND c.topic_id = p.topic_id)
         AND (r.last_heartbeat_at IS NULL OR r.last_heartbeat_at < now() - {unchanged_for})
 ), gone AS (
     DELETE FROM {consumer_offset} o

@@ -7,13 +7,14 @@ WITH relations(privileges, names) AS (VALUES
         kafka_group_member, kafka_queue, kafka_queue_state, kafka_queue_delivery, kafka_queue_receipt, kafka_queue_waiting,
         kafka_queue_dead, kafka_queue_publication, kafka_queue_key, kafka_queue_count, kafka_queue_layout,
         kafka_queue_retained, kafka_job, kafka_unique_key, kafka_schema_context, kafka_schema, kafka_schema_version,
-        kafka_schema_reference, kafka_schema_setting}'::text[]),
-    ('{SELECT,UPDATE,DELETE}', '{message_group_lease}'),
+        kafka_schema_reference, kafka_schema_setting, kafka_change}'::text[]),
+    ('{SELECT,UPDATE,DELETE}', '{message_group_lease, kafka_connector}'),
+    ('{SELECT,INSERT}', '{kafka_table_layout}'),
     ('{SELECT,INSERT,DELETE}', '{kafka_offsets_topic}'),
     ('{SELECT,UPDATE}', '{kafka_cluster, kafka_coordinator_slot, kafka_origin, kafka_schedule}'),
     ('{SELECT}', '{kafka_epoch, kafka_epoch_start, kafka_queue_lag, kafka_queue_position, kafka_queue_range, kafka_queue_depth,
-        kafka_role_restriction}'),
-    ('{SELECT,USAGE}', '{message_id_seq}'),
+        kafka_role_restriction, kafka_connector_access, connectors}'),
+    ('{SELECT,USAGE}', '{message_id_seq, kafka_change_id_seq}'),
     ('{USAGE}', '{kafka_producer_id_seq}')
 )
 SELECT format('GRANT %s ON %s TO %I', string_agg(privilege, ', '), $2::text || name, current_user)
@@ -25,7 +26,8 @@ UNION ALL
 SELECT format('GRANT EXECUTE ON FUNCTION %s TO %I', f.signature, current_user)
   FROM jsonb_to_recordset($1::jsonb->'functions') f(signature text, allows_public boolean)
  WHERE (f.allows_public OR substr(split_part(f.signature, '(', 1), length($2::text) + 1)
-            IN ('kafka_add_time_partition', 'kafka_recovery_epoch', 'kafka_recover', 'kafka_check_sequences'))
+            IN ('kafka_add_time_partition', 'kafka_recovery_epoch', 'kafka_recover', 'kafka_check_sequences',
+                'kafka_run_as_creator', 'pause_connector', 'resume_connector', 'remove_connector'))
    AND NOT has_function_privilege(to_regprocedure(f.signature), 'EXECUTE')
 UNION ALL
 SELECT format('GRANT EXECUTE ON FUNCTION %s TO %I', f, current_user)

@@ -59,7 +59,7 @@ static PGQUEUE_DATAHUB: Script = script!("V001__pgqueue.datahub.sql");
 pub(super) static FIRST: [&Script; 2] = [&PGQUEUE_LEAN, &PGQUEUE_DATAHUB];
 
 /// Applied once each, in this order, after the pgQueue tables are there.
-pub(super) static VERSIONED: [Script; 35] = [
+pub(super) static VERSIONED: [Script; 36] = [
     script!("V002__gateway.sql"),
     script!("V003__groups.sql"),
     script!("V004__kafka_partition_lease.sql"),
@@ -95,10 +95,11 @@ pub(super) static VERSIONED: [Script; 35] = [
     script!("V034__schedules.sql"),
     script!("V035__blocked_jobs.sql"),
     script!("V036__cluster_view.sql"),
+    script!("V037__connectors.sql"),
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 64] = [
+pub(super) static REPEATABLE: [Script; 70] = [
     script!("log", "R__functions.sql"),
     script!("log", "R__kafka_segments.sql"),
     script!("log", "R__kafka_transactions.sql"),
@@ -160,13 +161,19 @@ pub(super) static REPEATABLE: [Script; 64] = [
     script!("api", "R__schedules.sql"),
     script!("api", "R__views.sql"),
     script!("api", "R__schema_registry.sql"),
+    script!("connectors", "R__table_layout.sql"),
+    script!("connectors", "R__stage_changes.sql"),
+    script!("connectors", "R__run_as_creator.sql"),
+    script!("connectors", "R__connector_views.sql"),
+    script!("connectors", "R__register_connector.sql"),
+    script!("api", "R__connectors.sql"),
     script!("older_gateways", "R__older_gateways.sql"),
     script!("older_gateways", "R__replaced_functions.sql"),
     script!("security", "R__privileges.sql"),
 ];
 
 /// Of the texts of [`REPEATABLE`], raised with each change, by which gateways of two versions at one database know whose are newer.
-const REVISION: u32 = 14;
+const REVISION: u32 = 15;
 
 /// What the ledger calls a revision. Like that of a numbered script, a name that a gateway does not know is of a newer one.
 const REVISION_NAME: &str = "V_functions_";
@@ -273,7 +280,7 @@ mod tests {
     fn a_change_of_the_functions_is_another_revision() {
         let all: String = REPEATABLE.iter().map(Script::checksum).collect();
         let now = Sha256::digest(all).iter().take(8).map(|byte| format!("{byte:02x}")).collect::<String>();
-        assert_eq!((REVISION, now.as_str()), (14, "f14ebacafb8e002e"), "raise REVISION, and put both here");
+        assert_eq!((REVISION, now.as_str()), (15, "d19b68d78bea92d5"), "raise REVISION, and put both here");
     }
 
     #[test]

@@ -7,13 +7,13 @@ use uuid::Uuid;
 use wire::batch::Record;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) enum Part {
+pub enum Part {
     Key,
     Value,
 }
 
 impl Part {
-    pub(super) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Key => "key",
             Self::Value => "value",
@@ -21,7 +21,7 @@ impl Part {
     }
 
     #[inline]
-    pub(super) fn of<'r>(self, record: &Record<'r>) -> Option<&'r [u8]> {
+    pub fn of<'r>(self, record: &Record<'r>) -> Option<&'r [u8]> {
         match self {
             Self::Key => record.key,
             Self::Value => record.value,
@@ -29,14 +29,14 @@ impl Part {
     }
 }
 
-pub(super) enum Framing<'r> {
+pub enum Framing<'r> {
     Null,
     /// Neither a header nor the data has a schema ID.
     Missing,
     Found(SchemaRef, Payload<'r>),
 }
 
-pub(super) struct Payload<'r> {
+pub struct Payload<'r> {
     /// The bytes after the ID in a header, which are Protobuf's message indexes.
     in_header: &'r [u8],
     data: &'r [u8],
@@ -44,20 +44,20 @@ pub(super) struct Payload<'r> {
 
 impl<'r> Payload<'r> {
     /// The bytes that would follow the ID if it were in the data.
-    pub(super) fn bytes(&self) -> Cow<'r, [u8]> {
+    pub fn bytes(&self) -> Cow<'r, [u8]> {
         if self.in_header.is_empty() { self.data.into() } else { [self.in_header, self.data].concat().into() }
     }
 }
 
 /// As in Confluent's deserializers, the last ID header takes precedence over a prefix of the data.
 #[inline]
-pub(super) fn framing<'r>(record: &Record<'r>, part: Part) -> Framing<'r> {
+pub fn framing<'r>(record: &Record<'r>, part: Part) -> Framing<'r> {
     framing_of(part.of(record), record.headers.iter(), part)
 }
 
 /// The same for a record's `part` and headers.
 #[inline]
-pub(super) fn framing_of<'r>(
+pub fn framing_of<'r>(
     data: Option<&'r [u8]>,
     headers: impl Iterator<Item = (&'r [u8], Option<&'r [u8]>)>,
     part: Part,
@@ -76,7 +76,7 @@ pub(super) fn framing_of<'r>(
 }
 
 /// Prefixes a serialized payload with its schema ID.
-pub(super) fn with_id(id: i32, payload: &[u8]) -> Vec<u8> {
+pub fn with_id(id: i32, payload: &[u8]) -> Vec<u8> {
     [&[0], &id.to_be_bytes()[..], payload].concat()
 }
 

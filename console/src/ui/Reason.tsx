@@ -1,4 +1,4 @@
-import { shorten, visibleLines } from "../../lib/text";
+import { shorten, visibleLines } from "../lib/text";
 
 /** A reason can be a whole stack trace. */
 export function Reason({ text }: { text: string }) {

@@ -1,0 +1,163 @@
+//! Decodes the key or the value of a record to JSON.
+
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, HashMap},
+    sync::Arc,
+};
+
+use registry::{
+    Code, Format, Schema,
+    name::DEFAULT_CONTEXT,
+    schema_id::{Framing, Part, framing_of},
+};
+use serde_json::value::RawValue;
+use store::{SchemaRef, Subject};
+
+use super::{
+    cell::Dialect,
+    fetch::Record,
+    source_types::{self, SourceTypes},
+};
+use crate::{
+    layout::Layout,
+    workers::{self, Context},
+};
+
+/// Bounds each cache of [`Schemas`].
+const MAX_CACHED: usize = 1_000;
+
+pub(super) type Members<'j> = BTreeMap<Cow<'j, str>, &'j RawValue>;
+
+/// Why a record has no rows.
+#[derive(Debug)]
+pub(super) enum Unfit {
+    /// Load this and convert the record again.
+    Needs(Lookup),
+    Invalid(String),
+}
+
+#[derive(Debug, Clone)]
+pub(super) enum Lookup {
+    Schema(SchemaRef, Part),
+    /// The hash of a captured table's layout.
+    Layout(String),
+}
+
+/// The schemas that records have named.
+#[derive(Default)]
+pub(super) struct Schemas {
+    registered: HashMap<SchemaRef, Result<(Arc<Schema>, Arc<SourceTypes>), String>>,
+    layouts: HashMap<String, Option<Arc<SourceTypes>>>,
+    /// By the text of the schema in Kafka Connect's wrapper.
+    embedded: HashMap<String, Arc<SourceTypes>>,
+}
+
+/// A key or a value without its schema ID or wrapper.
+pub(super) struct Document<'r> {
+    pub(super) text: Cow<'r, str>,
+    pub(super) dialect: Dialect,
+    pub(super) types: Option<Arc<SourceTypes>>,
+}
+
+impl From<String> for Unfit {
+    fn from(reason: String) -> Self {
+        Self::Invalid(reason)
+    }
+}
+
+pub(super) fn members(json: &str) -> Option<Members<'_>> {
+    serde_json::from_str(json).ok()
+}
+
+impl Schemas {
+    /// `None` if the part is null. The text need not be JSON.
+    pub(super) fn decode<'r>(&mut self, record: &'r Record, part: Part) -> Result<Option<Document<'r>>, Unfit> {
+        let data = if part == Part::Key { &record.key } else { &record.value }.as_deref();
+        let headers = record.headers.iter().map(|(name, value)| (&name[..], value.as_deref()));
+        let (id, payload) = match framing_of(data, headers, part) {
+            Framing::Null => return Ok(None),
+            Framing::Found(id, payload) => (id, payload),
+            Framing::Missing => {
+                let text = str::from_utf8(data.unwrap_or_default())
+                    .map_err(|_| format!("the {} is not UTF-8 text", part.name()))?;
+                return Ok(Some(self.unwrap(text)));
+            }
+        };
+        let (schema, types) = self.registered.get(&id).ok_or(Unfit::Needs(Lookup::Schema(id, part)))?.clone()?;
+        let text = schema
+            .decode(&payload.bytes())
+            .map_err(|error| format!("cannot decode the {} with schema {id}: {error}", part.name()))?;
+        Ok(Some(match schema.format() {
+            Format::Avro => Document { text: text.into(), dialect: Dialect::Avro, types: Some(types) },
+            _ => Document { text: text.into(), dialect: Dialect::Plain, types: None },
+        }))
+    }
+
+    fn unwrap<'r>(&mut self, text: &'r str) -> Document<'r> {
+        let may_be_wrapped = text.contains("\"payload\"") && text.contains("\"schema\"");
+        let wrapper = may_be_wrapped.then(|| members(text)).flatten().filter(|members| members.len() == 2);
+        let parts = wrapper.and_then(|members| Some((members.get("schema")?.get(), members.get("payload")?.get())));
+        let Some((schema, payload)) = parts.filter(|(schema, _)| schema.starts_with(['{', 'n'])) else {
+            return Document { text: text.into(), dialect: Dialect::Plain, types: None };
+        };
+        if !self.embedded.contains_key(schema) {
+            let types = source_types::of_schema(&serde_json::from_str(schema).unwrap_or_default());
+            self.embedded.insert(schema.to_owned(), Arc::new(types));
+        }
+        Document { text: payload.into(), dialect: Dialect::Connect, types: self.embedded.get(schema).cloned() }
+    }
+
+    /// The types of a captured table, whose events have the hash of its layout in `source.version`.
+    pub(super) fn of_capture(&self, source: &str) -> Result<Option<Arc<SourceTypes>>, Unfit> {
+        #[derive(serde::Deserialize)]
+        struct Source<'s> {
+            version: &'s str,
+        }
+        let source = serde_json::from_str::<Source<'_>>(source).ok();
+        let hash = source.and_then(|source| source.version.split_once('+')).map(|(_, hash)| hash);
+        let Some(hash) = hash.filter(|hash| hash.bytes().all(|byte| byte.is_ascii_hexdigit())) else { return Ok(None) };
+        self.layouts.get(hash).cloned().ok_or_else(|| Unfit::Needs(Lookup::Layout(hash.to_owned())))
+    }
+
+    pub(super) async fn load(&mut self, context: &Context, topic: &str, lookup: Lookup) -> workers::Result<()> {
+        match lookup {
+            Lookup::Layout(hash) if !self.layouts.contains_key(&hash) => {
+                let layout =
+                    context.store.connectors.find_layout(&hash).await?.as_deref().map(Layout::parse).transpose()?;
+                self.layouts.insert(hash, layout.map(|layout| Arc::new(source_types::of_layout(layout))));
+            }
+            Lookup::Schema(id, part) if !self.registered.contains_key(&id) => {
+                let hint = Subject { context: DEFAULT_CONTEXT.to_owned(), name: format!("{topic}-{}", part.name()) };
+                let found = async {
+                    let registered = context.registry.schema(id, &hint, |_| true).await?;
+                    let types =
+                        source_types::of_schema(&serde_json::from_str(&registered.definition.text).unwrap_or_default());
+                    Ok::<_, registry::Error>((
+                        context.registry.parsed_for_records(&registered.key).await?,
+                        Arc::new(types),
+                    ))
+                };
+                let found =
+                    match found.await {
+                        Err(error) if error.code() == Code::SchemaNotFound => {
+                            Err(format!("schema {id} of the {} is not registered", part.name()))
+                        }
+                        found => Ok(found
+                            .map_err(|error| workers::registry_error(error, &format!("cannot load schema {id}")))?),
+                    };
+                self.registered.insert(id, found);
+            }
+            Lookup::Layout(_) | Lookup::Schema(..) => {}
+        }
+        Ok(())
+    }
+
+    /// Between batches, because a missing schema may have been registered.
+    pub(super) fn evict(&mut self) {
+        self.registered.retain(|_, found| found.is_ok());
+        if [self.registered.len(), self.layouts.len(), self.embedded.len()].iter().any(|len| *len > MAX_CACHED) {
+            *self = Self::default();
+        }
+    }
+}

@@ -1,0 +1,155 @@
+//! Runs a task for each connector that this gateway is responsible for.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+
+use registry::Registry;
+use store::{Backoff, Connector, ConnectorError, Store, StoreError, Topic};
+use tokio::{task::JoinHandle, time::sleep};
+use tracing::{debug, info, warn};
+
+use crate::{capture, sink};
+
+pub(crate) const FIRST_RETRY: Duration = Duration::from_millis(100);
+pub(crate) const LONGEST_RETRY: Duration = Duration::from_secs(4);
+
+pub(crate) type Result<T> = std::result::Result<T, ConnectorError>;
+
+/// The connectors that run in this process.
+#[derive(Debug)]
+pub struct Workers {
+    context: Context,
+    tasks: Mutex<HashMap<i64, Task>>,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct Context {
+    pub(crate) store: Store,
+    pub(crate) registry: Arc<Registry>,
+}
+
+#[derive(Debug)]
+struct Task(JoinHandle<()>);
+
+impl Drop for Task {
+    fn drop(&mut self) {
+        self.0.abort();
+    }
+}
+
+impl Workers {
+    /// Starts no task.
+    pub fn new(store: Store, registry: Arc<Registry>) -> Self {
+        Self { context: Context { store, registry }, tasks: Mutex::default() }
+    }
+
+    /// Starts the connectors for whose names `is_assigned` returns true, and stops the others. A connector that runs on two
+    /// gateways for a moment commits each batch once.
+    ///
+    /// # Errors
+    /// If the connectors cannot be listed.
+    pub async fn reconcile(&self, is_assigned: impl Fn(&str) -> bool) -> std::result::Result<(), StoreError> {
+        let mut assigned = self.context.store.connectors.active().await?;
+        assigned.retain(|(_, name)| is_assigned(name));
+        let mut tasks = self.tasks.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut previous = std::mem::take(&mut *tasks);
+        for (id, name) in assigned {
+            let running = previous.remove(&id).filter(|task| !task.0.is_finished());
+            tasks.insert(id, running.unwrap_or_else(|| Task(tokio::spawn(self.context.clone().run(id, name)))));
+        }
+        Ok(())
+    }
+
+    pub fn stop(&self) {
+        self.tasks.lock().unwrap_or_else(PoisonError::into_inner).clear();
+    }
+}
+
+impl Context {
+    /// Ends when the connector is paused or removed.
+    async fn run(self, id: i64, name: String) {
+        info!(connector = name, "connector started");
+        let mut backoff = Backoff::new(FIRST_RETRY, LONGEST_RETRY);
+        loop {
+            let started = tokio::time::Instant::now();
+            let error = match self.store.connectors.load(id).await {
+                Ok(None) => return,
+                Ok(Some(connector)) => self.run_until_error(connector).await,
+                Err(error) => error.into(),
+            };
+            debug!(connector = name, %error, "reloading a connector");
+            if started.elapsed() > LONGEST_RETRY {
+                backoff = Backoff::new(FIRST_RETRY, LONGEST_RETRY);
+            }
+            sleep(if matches!(error, ConnectorError::Changed) { FIRST_RETRY } else { backoff.next_delay() }).await;
+        }
+    }
+
+    async fn run_until_error(&self, mut connector: Connector) -> ConnectorError {
+        let Err(error) = match connector.denial.clone() {
+            Some(denial) => Err(ConnectorError::Failed(denial)),
+            None if connector.is_sink => Box::pin(sink::run(self, &mut connector)).await,
+            None => Box::pin(capture::run(self, &mut connector)).await,
+        };
+        let is_transient = match &error {
+            ConnectorError::Changed => true,
+            ConnectorError::Store(error) => error.passes_by_itself(),
+            ConnectorError::Row { .. } | ConnectorError::Failed(_) => false,
+        };
+        if !is_transient {
+            // The next attempt reports the error again.
+            let _ = self.report(&mut connector, Some(error.to_string()), &BTreeMap::new()).await;
+        }
+        error
+    }
+
+    /// Stores and logs the connector's error if it has changed.
+    pub(crate) async fn report(
+        &self,
+        connector: &mut Connector,
+        error: Option<String>,
+        stopped_at: &BTreeMap<i32, i64>,
+    ) -> Result<()> {
+        if error == connector.error {
+            return Ok(());
+        }
+        match &error {
+            Some(error) => warn!(connector = connector.name, error, "a connector cannot continue; retrying"),
+            None => info!(connector = connector.name, "connector recovered"),
+        }
+        Ok(self.store.connectors.report(connector, error, stopped_at).await?)
+    }
+
+    pub(crate) async fn topic(&self, name: &str) -> Result<Arc<Topic>> {
+        let missing = || ConnectorError::Failed(format!("topic {name} does not exist; create it to continue"));
+        self.store.catalog.topic(name).await?.ok_or_else(missing)
+    }
+
+    /// Runs a conversion outside the runtime's threads.
+    pub(crate) async fn convert<T: Send + 'static>(&self, job: impl FnOnce() -> T + Send + 'static) -> Result<T> {
+        self.registry.run_for_records(job).await.map_err(|error| registry_error(error, "cannot convert records"))
+    }
+}
+
+pub(crate) fn registry_error(error: registry::Error, action: &str) -> ConnectorError {
+    match error {
+        registry::Error::Store(error) => error.into(),
+        error => ConnectorError::Failed(format!("{action}: {error}")),
+    }
+}
+
+/// The partition of a key. Debezium uses murmur2, which applies unless the topic names CRC-32.
+pub(crate) fn partitioner(topic: &Topic) -> impl Fn(Option<&[u8]>) -> i32 + Send + use<> {
+    let is_crc32 = topic.configs.get("pgqueue.partitioner").is_some_and(|name| name == "crc32");
+    let count = topic.partition_count.unsigned_abs();
+    move |key| {
+        let hash = key.map_or(0, |key| match is_crc32 {
+            true => crc32fast::hash(key),
+            false => murmur2::murmur2(key, murmur2::KAFKA_SEED) & 0x7fff_ffff,
+        });
+        (hash % count) as i32
+    }
+}

@@ -1,0 +1,16 @@
+//! The tables and statements of captures and sinks (connectors.md). The `connectors` crate converts the rows.
+
+mod capture;
+mod cursor;
+mod handle;
+mod sink;
+mod statements;
+mod status;
+mod transaction;
+
+pub use capture::{Change, Changes, Chunk, Publication, SnapshotProgress};
+pub use cursor::ChangeCursor;
+pub use handle::{Connector, ConnectorError, Connectors};
+pub use sink::{SinkBatch, SinkOffsets};
+pub use status::{ConnectorCommand, ConnectorStatus};
+pub use transaction::OutgoingRecord;

@@ -1,0 +1,117 @@
+//! The statements of connectors.
+
+use crate::database::statements;
+
+statements! {
+    pub(super) struct ConnectorStatements;
+
+    /// → id, name of the connectors that are not paused.
+    active: "SELECT id, name FROM {kafka_connector} WHERE NOT is_paused";
+
+    /// → a row if there is a connector.
+    any: "SELECT FROM {kafka_connector} LIMIT 1";
+
+    /// → the view of connectors.
+    statuses: "SELECT name, kind, \"table\", topic, state, backlog, extract(epoch FROM backlog_age)::float8 AS backlog_seconds, \
+          records, held, dead_letters, snapshot_rows, snapshot_estimate, error, warning, role, options \
+        FROM {connectors} ORDER BY name";
+
+    /// ($1 name, $2 command, $3 its flag) → result; no row if the connector does not exist. Dropping triggers blocks the
+    /// table's users while it waits for the lock.
+    command: "SELECT CASE $2 WHEN 'pause' THEN {pause_connector}(name) WHEN 'resume' THEN {resume_connector}(name, $3) \
+          WHEN 'remove' THEN {remove_connector}(name, $3) END AS result \
+        FROM {kafka_connector} WHERE name = $1 AND ($2 <> 'remove' OR {kafka_limit_lock_wait}(1000))";
+
+    /// ($1 connector) → its row, its table's OID, denial and recovery_epoch, unless it is paused.
+    load: "SELECT c.name, c.kind, c.topic, c.options, c.version, c.is_removed, c.error, c.warning, c.snapshot_position, \
+          c.snapshot_rows, a.table_id::bigint, a.denial, current_database()::text AS database, \
+          {kafka_recovery_epoch}() AS recovery_epoch \
+        FROM {kafka_connector} c JOIN {kafka_connector_access} a ON a.id = c.id WHERE c.id = $1 AND NOT c.is_paused";
+
+    /// ($1 connector).
+    track_table: "UPDATE {kafka_connector} c SET (table_id, table_schema, table_name) = (t.oid, n.nspname, t.relname) \
+        FROM {kafka_connector_access} a, pg_class t, pg_namespace n \
+        WHERE c.id = $1 AND a.id = $1 AND t.oid = a.table_id AND n.oid = t.relnamespace \
+          AND (c.table_id, c.table_schema, c.table_name) <> (t.oid, n.nspname::text, t.relname::text) \
+          AND EXISTS (SELECT FROM pg_trigger g WHERE g.tgrelid = t.oid AND strpos(g.tgname, '_capture_' || c.id || '_') > 0)";
+
+    /// ($1 connector, $2 version, $3 error, $4 the offsets of stopped partitions).
+    report: "UPDATE {kafka_connector} SET error = $3, stopped_at = $4::jsonb WHERE id = $1 AND version = $2";
+
+    /// ($1 connector, $2 version, $3 new version, $4 recovery epoch, $5 records, $6 dead letters, $7 warning or null) →
+    /// transaction_id. Fails if another batch, a command or a recovery has intervened.
+    advance: "WITH advanced AS (UPDATE {kafka_connector} \
+          SET version = $3, records = records + $5, dead_letters = dead_letters + $6, warning = coalesce($7, warning) \
+          WHERE id = $1 AND version = $2 AND {kafka_recovery_epoch}() = $4 \
+            AND (SELECT a.denial IS NULL FROM {kafka_connector_access} a WHERE a.id = $1) RETURNING 1) \
+        SELECT pg_current_xact_id()::text::bigint AS transaction_id, \
+          {kafka_require}(EXISTS (SELECT FROM advanced), 'the connector has changed')::text";
+
+    /// ($1 topic, $2 partitions, $3 text keys, $4 binary keys, $5 values, $6 headers). Fails if the topic is deleted.
+    send: "WITH this AS MATERIALIZED (SELECT {kafka_outbox_key}(pg_current_xact_id()) AS id FROM {kafka_require}( \
+            EXISTS (SELECT FROM {topic} WHERE id = $1 AND kafka_deleted_at IS NULL), 'the topic was deleted')), \
+          partitions AS (INSERT INTO {kafka_outbox_commit} (transaction_id, topic_id, partition_id) \
+            SELECT (SELECT id FROM this), $1, p FROM (SELECT DISTINCT unnest($2::int[])) d(p) ON CONFLICT DO NOTHING) \
+        INSERT INTO {kafka_outbox} (transaction_id, topic_id, partition_id, key, binary_key, value, headers) \
+        SELECT (SELECT id FROM this), $1, unnest($2::int[]), unnest($3::text[]), unnest($4::bytea[]), unnest($5::bytea[]), \
+          unnest($6::text[])::jsonb";
+
+    /// ($1 connector, $2 request) → result, error_code, error.
+    run_as_creator: "SELECT result, error_code, error FROM {kafka_run_as_creator}($1, $2)";
+
+    read_changes: include_str!("read_changes.sql");
+
+    /// → transaction_id, assigned now.
+    new_transaction_id: "SELECT pg_current_xact_id()::text::bigint AS transaction_id";
+
+    /// ($1 hash) → layout.
+    find_layout: "SELECT layout FROM {kafka_table_layout} WHERE hash = $1";
+
+    /// ($1 layout) → hash.
+    store_layout: "WITH stored AS (INSERT INTO {kafka_table_layout} VALUES ({kafka_layout_hash}($1), $1) ON CONFLICT DO NOTHING) \
+        SELECT {kafka_layout_hash}($1) AS hash";
+
+    /// ($1 connector, $2 IDs). Fails unless it deletes all of them.
+    delete_changes: "WITH deleted AS (DELETE FROM {kafka_change} WHERE connector_id = $1 AND id = ANY ($2) RETURNING 1) \
+        SELECT {kafka_require}(count(*) = cardinality($2), 'another session has deleted a staged change')::text FROM deleted";
+
+    /// ($1 connector, $2 IDs, $3 errors).
+    hold_changes: "UPDATE {kafka_change} SET error = ($3::text[])[array_position($2, id)] WHERE connector_id = $1 AND id = ANY ($2)";
+
+    /// ($1 connector, $2 layout, $3 rows, $4 whether they are partial, $5 errors). The IDs are negative, because the rows
+    /// precede all changes of their keys.
+    hold_rows: "INSERT INTO {kafka_change} (connector_id, id, transaction_id, changed_at, operation, layout, new_row, is_partial, error) \
+        SELECT $1, -nextval('{kafka_change_id_seq}'), pg_current_xact_id(), now(), 'r', $2, r.* \
+        FROM unnest($3::text[], $4::bool[], $5::text[]) r";
+
+    /// ($1 connector, $2 position or null, $3 rows).
+    advance_snapshot: "UPDATE {kafka_connector} SET snapshot_position = $2::jsonb, snapshot_rows = snapshot_rows + $3 WHERE id = $1";
+
+    /// ($1 connector, $2 version).
+    finish_removal: "SELECT {remove_connector}(name) \
+        FROM (SELECT name FROM {kafka_connector} WHERE id = $1 AND version = $2 FOR UPDATE) c";
+
+    /// ($1 connector, $2 topic) → version, has_consumers, known_partitions, and partitions, offsets as arrays.
+    sink_offsets: "SELECT c.version, CASE WHEN c.topic_id = $2 THEN c.partition_count ELSE 0 END AS known_partitions, \
+          EXISTS (SELECT FROM {kafka_group} g WHERE g.group_id = c.name AND g.has_members) \
+            OR EXISTS (SELECT FROM {kafka_queue} q WHERE q.consumer_group = c.name) AS has_consumers, o.* \
+        FROM {kafka_connector} c, LATERAL (SELECT coalesce(array_agg(partition_id), '{}') AS partitions, \
+            coalesce(array_agg(offset_value), '{}') AS offsets \
+          FROM {consumer_offset} WHERE consumer_group = c.name AND topic_id = $2) o WHERE c.id = $1";
+
+    /// ($1 connector, $2 version, $3 topic, $4 first partition, $5 partition count).
+    create_offsets: "WITH sink AS (UPDATE {kafka_connector} SET topic_id = $3, partition_count = $5 \
+          WHERE id = $1 AND version = $2 RETURNING name) \
+        INSERT INTO {consumer_offset} (consumer_group, topic_id, partition_id) \
+        SELECT name, $3, generate_series($4::int, $5 - 1) FROM sink ON CONFLICT DO NOTHING";
+
+    /// ($1 connector) → layout, has_triggers; no row if the table does not exist.
+    sink_table: "SELECT {kafka_layout_of_table}(table_id)::text AS layout, has_triggers FROM {kafka_connector_access} \
+        WHERE id = $1 AND table_id IS NOT NULL";
+
+    /// ($1 group, $2 topic, $3 partitions in ascending order, $4 expected offsets, $5 new offsets). Fails if one differs.
+    move_offsets: "WITH moved AS (UPDATE {consumer_offset} SET offset_value = ($5::bigint[])[array_position($3, partition_id)] \
+          WHERE consumer_group = $1 AND topic_id = $2 AND partition_id = ANY ($3) \
+            AND offset_value = ($4::bigint[])[array_position($3, partition_id)] RETURNING 1) \
+        SELECT {kafka_require}(count(*) = cardinality($3), 'the offsets of the sink were changed')::text FROM moved";
+}

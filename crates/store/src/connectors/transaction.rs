@@ -1,0 +1,96 @@
+//! The statements that the batches of captures and sinks have in common.
+
+use sqlx::{Row, postgres::PgRow};
+use uuid::Uuid;
+
+use super::handle::{Connector, ConnectorError, Connectors};
+use crate::{
+    database::{Bind, Bound, Encoding, PipelinedTransaction, Results, Ticket},
+    error::{CreatorFault, StoreError, creator_fault},
+    record::encode_headers,
+};
+
+/// A record for the outbox.
+#[derive(Debug, Clone, Default)]
+pub struct OutgoingRecord {
+    pub partition: i32,
+    pub key: Option<Vec<u8>>,
+    pub value: Option<Vec<u8>>,
+    pub headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+}
+
+/// The counters and the warning of a batch.
+pub(super) struct Progress<'p> {
+    pub(super) records: usize,
+    pub(super) dead_letters: usize,
+    pub(super) warning: Option<&'p str>,
+}
+
+impl Connectors {
+    /// The first statement of a batch, and the connector's version if the batch commits.
+    pub(super) fn advance(&self, connector: &Connector, progress: &Progress<'_>, encoding: Encoding) -> (Bound, Uuid) {
+        let version = Uuid::new_v4();
+        let statement = Bound::new(self.statements.advance())
+            .bind(connector.id)
+            .bind(connector.version)
+            .bind(version)
+            .bind(connector.recovery_epoch)
+            .bind(progress.records as i64)
+            .bind(progress.dead_letters as i64)
+            .bind(progress.warning.map(|warning| encoding.stored(warning)));
+        (statement, version)
+    }
+
+    pub(super) fn send(&self, topic_id: i64, records: &[OutgoingRecord], encoding: Encoding) -> Bound {
+        let keys = records.iter().map(|record| {
+            let text = record.key.as_deref().and_then(|key| str::from_utf8(key).ok()).filter(|key| encoding.holds(key));
+            (text, record.key.as_deref().filter(|_| text.is_none()))
+        });
+        let (text_keys, binary_keys): (Vec<_>, Vec<_>) = keys.unzip();
+        let headers = records.iter().map(|OutgoingRecord { headers, .. }| {
+            (!headers.is_empty()).then(|| {
+                let mut json = String::new();
+                encode_headers(headers.iter().map(|(key, value)| (&key[..], value.as_deref())), encoding, &mut json);
+                json
+            })
+        });
+        Bound::new(self.statements.send())
+            .bind(topic_id)
+            .bind(Vec::from_iter(records.iter().map(|record| record.partition)))
+            .bind(text_keys)
+            .bind(binary_keys)
+            .bind(Vec::from_iter(records.iter().map(|record| record.value.as_deref())))
+            .bind(Vec::from_iter(headers))
+    }
+
+    /// Queues a call of the connector's own function. Only the commit may follow it.
+    pub(super) fn push_as_creator(
+        &self,
+        transaction: &mut PipelinedTransaction<'_>,
+        id: i64,
+        request: &[u8],
+    ) -> Ticket {
+        let ticket = transaction.push(Bound::new(self.statements.run_as_creator()).bind(id).bind(request));
+        transaction.push(self.db.restore_settings());
+        ticket
+    }
+}
+
+/// The result of [`Connectors::push_as_creator`].
+pub(super) fn creator_result(results: &Results, ticket: Ticket) -> Result<Vec<Option<String>>, ConnectorError> {
+    let row = only_row(results, ticket)?;
+    let Some(code) = row.try_get::<Option<&str>, _>("error_code")? else {
+        return Ok(row.try_get::<Option<_>, _>("result")?.unwrap_or_default());
+    };
+    let reason = format!("{} (SQLSTATE {code})", row.try_get::<&str, _>("error")?);
+    Err(match creator_fault(code) {
+        CreatorFault::Row => ConnectorError::Row { reason, is_conflict: false },
+        CreatorFault::RowConflict => ConnectorError::Row { reason, is_conflict: true },
+        CreatorFault::Contended => StoreError::Contended(reason).into(),
+        CreatorFault::Other => ConnectorError::Failed(reason),
+    })
+}
+
+pub(super) fn only_row(results: &Results, ticket: Ticket) -> Result<&PgRow, sqlx::Error> {
+    results.rows(ticket).first().ok_or(sqlx::Error::RowNotFound)
+}

@@ -1,0 +1,205 @@
+-- Creates and controls captures and sinks (docs/connectors.md; connectors.md).
+
+-- step: rejecting unknown columns
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_check_columns(relation regclass, names text[])
+RETURNS void
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    unknown text;
+BEGIN
+    SELECT n INTO unknown FROM unnest(names) n
+     WHERE NOT EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = relation AND a.attname::text = n AND a.attnum > 0 AND NOT a.attisdropped) LIMIT 1;
+    IF FOUND THEN
+        RAISE EXCEPTION 'table % has no column "%"', relation, unknown USING ERRCODE = 'undefined_column';
+    END IF;
+END
+$$;
+
+-- step: capture
+-- Runs with the caller's privileges, which creating the triggers needs.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___capture("table" regclass, topic text DEFAULT NULL, format text DEFAULT 'debezium', columns text[] DEFAULT NULL,
+    snapshot boolean DEFAULT true, partitions int DEFAULT NULL, name text DEFAULT NULL)
+RETURNS text
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    registered record;
+    id         bigint;
+    stage      text;
+    wanted     record;
+BEGIN
+    IF "table" IS NULL OR snapshot IS NULL THEN
+        RAISE EXCEPTION 'table and snapshot must not be NULL' USING ERRCODE = 'null_value_not_allowed';
+    ELSIF format IN ('debezium', 'debezium-schema', 'avro', 'json') IS NOT TRUE THEN
+        RAISE EXCEPTION 'format must be debezium, debezium-schema, avro or json, not "%"', format USING ERRCODE = 'invalid_parameter_value';
+    ELSIF cardinality(columns) = 0 OR array_ndims(columns) > 1 THEN
+        RAISE EXCEPTION 'columns must be a list of at least one name, or NULL for all columns' USING ERRCODE = 'invalid_parameter_value';
+    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_columns("table", columns);
+    topic := coalesce(topic, regexp_replace(array_to_string(parse_ident("table"::text), '.'), '[^a-zA-Z0-9._-]', '_', 'g'));
+    registered := __SCHEMA__.__PREFIX___register_capture(current_user, "table", name, topic,
+        jsonb_strip_nulls(jsonb_build_object('format', format, 'columns', columns, 'snapshot', snapshot, 'partitions', partitions)));
+    PERFORM __SCHEMA__.__PREFIX___kafka_create_creator_function(registered.connector, 'pg_catalog');
+    id := (registered.connector).id;
+    stage := format('%I.__PREFIX___stage_%s', __SCHEMA__.__PREFIX___kafka_connector_schema(), id);
+    IF registered.needs_rows AND (SELECT sum(pg_table_size(t)) > 256 * 1024 * 1024 FROM (SELECT "table" UNION SELECT relid FROM pg_partition_tree("table")) p(t)) THEN
+        RAISE EXCEPTION 'table % has no primary key and more than 256 MB, so its snapshot would block writers for too long', "table"
+            USING ERRCODE = 'program_limit_exceeded', HINT = 'Add a primary key, or pass snapshot => false.';
+    ELSIF registered.needs_rows AND current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        RAISE EXCEPTION 'the snapshot of table %, which has no primary key, requires READ COMMITTED isolation', "table" USING ERRCODE = 'invalid_transaction_state';
+    END IF;
+    FOR wanted IN SELECT * FROM (VALUES
+        ('insert', 'ROW', format('%s(''c'', NULL, NEW)', stage)),
+        -- A row that moves to another partition is deleted and inserted. PostgreSQL may evaluate this condition for it as well.
+        ('update', 'ROW', format('CASE WHEN OLD.tableoid = NEW.tableoid AND NEW.tableoid <> 0 THEN %s(''u'', OLD, NEW) END', stage)),
+        ('delete', 'ROW', format('%s(''d'', OLD, NULL)', stage)),
+        ('truncate', 'STATEMENT', format('%s(''t'', 0, 0)', stage))) t(event, level, condition) WHERE registered.needs_triggers
+    LOOP
+        EXECUTE format('CREATE OR REPLACE TRIGGER __PREFIX___capture_%1$s_%2$s AFTER %2$s ON %3$s FOR EACH %4$s WHEN (%5$s) EXECUTE FUNCTION %6$I.__PREFIX___trigger_%1$s()',
+            id, wanted.event, "table", wanted.level, wanted.condition, __SCHEMA__.__PREFIX___kafka_connector_schema());
+        EXECUTE format('ALTER TABLE %s ENABLE ALWAYS TRIGGER __PREFIX___capture_%s_%s', "table", id, wanted.event);
+    END LOOP;
+    IF registered.needs_rows THEN
+        -- Without a key, a row cannot be matched with its changes, so no writer may run beside the snapshot.
+        EXECUTE format('LOCK TABLE %s IN SHARE MODE', "table");
+        EXECUTE format('SELECT count(*) FROM %s t WHERE %s(''r'', NULL, t.*)', "table", stage);
+    END IF;
+    PERFORM __SCHEMA__.__PREFIX___register_capture(current_user);
+    RETURN (registered.connector).name;
+END
+$$;
+
+-- step: sink
+-- Runs with the caller's privileges, so that the function that writes the table belongs to the caller.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___sink(topic text, "table" regclass, dead_letter_topic text DEFAULT NULL, key_column text DEFAULT NULL, value_column text DEFAULT NULL,
+    headers_column text DEFAULT NULL, partition_column text DEFAULT NULL, offset_column text DEFAULT NULL, timestamp_column text DEFAULT NULL,
+    name text DEFAULT NULL, search_path text DEFAULT current_setting('search_path'))
+RETURNS text
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    mapped    CONSTANT text[] := array_remove(ARRAY[key_column, value_column, headers_column, partition_column, offset_column, timestamp_column], NULL);
+    missing   text;
+    connector __SCHEMA__.__PREFIX___kafka_connector;
+BEGIN
+    IF topic IS NULL OR "table" IS NULL THEN
+        RAISE EXCEPTION 'topic and table must not be NULL' USING ERRCODE = 'null_value_not_allowed';
+    ELSIF cardinality(mapped) <> (SELECT count(DISTINCT m) FROM unnest(mapped) m) THEN
+        RAISE EXCEPTION 'a column can hold only one part of a record' USING ERRCODE = 'invalid_parameter_value';
+    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_columns("table", mapped);
+    SELECT string_agg(p, ', ') INTO missing FROM unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) p
+     WHERE NOT has_table_privilege("table", p) AND (p = 'INSERT' OR EXISTS (SELECT FROM pg_index i WHERE i.indrelid = "table" AND i.indisprimary));
+    IF missing IS NOT NULL THEN
+        RAISE EXCEPTION 'role "%" needs % on table %', current_user, missing, "table" USING ERRCODE = 'insufficient_privilege';
+    END IF;
+    connector := __SCHEMA__.__PREFIX___register_sink(current_user, "table", name, topic, jsonb_strip_nulls(jsonb_build_object(
+        'dead_letter_topic', dead_letter_topic, 'key_column', key_column, 'value_column', value_column, 'headers_column', headers_column,
+        'partition_column', partition_column, 'offset_column', offset_column, 'timestamp_column', timestamp_column)));
+    PERFORM __SCHEMA__.__PREFIX___kafka_create_creator_function(connector, search_path);
+    PERFORM __SCHEMA__.__PREFIX___register_sink(current_user);
+    RETURN connector.name;
+END
+$$;
+
+-- step: locking a connector for a command
+-- Waits for the batch in progress, and keeps batches that were read earlier from committing.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_lock_connector(connector_name text)
+RETURNS __SCHEMA__.__PREFIX___kafka_connector
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    connector __SCHEMA__.__PREFIX___kafka_connector;
+BEGIN
+    SELECT * INTO connector FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.name = connector_name;
+    IF NOT FOUND THEN
+        RAISE EXCEPTION 'connector "%" does not exist', connector_name USING ERRCODE = 'undefined_object', HINT = 'The view __PREFIX___connectors lists the names.';
+    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_authorize_connector(connector), __SCHEMA__.__PREFIX___kafka_authorize(NULL, connector.topic);
+    UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET version = DEFAULT WHERE c.id = connector.id RETURNING c.* INTO connector;
+    RETURN connector;
+END
+$$;
+
+-- step: pause_connector
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___pause_connector(name text)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    connector CONSTANT __SCHEMA__.__PREFIX___kafka_connector := __SCHEMA__.__PREFIX___kafka_lock_connector(name);
+BEGIN
+    UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET is_paused = true WHERE c.id = connector.id;
+    RETURN NOT connector.is_paused;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___pause_connector FROM PUBLIC;
+
+-- step: resume_connector
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___resume_connector(name text, skip_failed boolean DEFAULT false)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    connector CONSTANT __SCHEMA__.__PREFIX___kafka_connector := __SCHEMA__.__PREFIX___kafka_lock_connector(name);
+BEGIN
+    IF skip_failed THEN
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_change s WHERE s.connector_id = connector.id AND s.error IS NOT NULL;
+        UPDATE __SCHEMA__.__PREFIX___consumer_offset o SET offset_value = o.offset_value + 1
+         WHERE o.consumer_group = connector.name AND o.topic_id = connector.topic_id AND o.offset_value = (connector.stopped_at->>o.partition_id::text)::bigint;
+    END IF;
+    -- A partition count of 0 lets the sink create offsets that were deleted.
+    UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET is_paused = false, error = NULL, warning = NULL, stopped_at = NULL, partition_count = 0 WHERE c.id = connector.id;
+    RETURN connector.is_paused;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___resume_connector FROM PUBLIC;
+
+-- step: remove_connector
+-- Returns false if a gateway has yet to publish the last changes, after which it calls this function again.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___remove_connector(name text, discard_backlog boolean DEFAULT false)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET client_min_messages = warning
+AS $$
+DECLARE
+    connector CONSTANT __SCHEMA__.__PREFIX___kafka_connector := __SCHEMA__.__PREFIX___kafka_lock_connector(name);
+    home      CONSTANT text := __SCHEMA__.__PREFIX___kafka_connector_schema();
+BEGIN
+    -- The owner of the schema can drop any function in it. Dropping the triggers waits for the table's writers.
+    EXECUTE format('DROP FUNCTION IF EXISTS %1$I.__PREFIX___stage_%2$s, %1$I.__PREFIX___trigger_%2$s CASCADE', home, connector.id);
+    -- An older snapshot may not show the last changes.
+    IF connector.kind = 'capture' AND discard_backlog IS NOT TRUE AND (current_setting('transaction_isolation') IN ('repeatable read', 'serializable')
+            OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_change s WHERE s.connector_id = connector.id)) THEN
+        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET is_removed = true, is_paused = false, snapshot_position = NULL WHERE c.id = connector.id;
+        RETURN false;
+    END IF;
+    EXECUTE format('DROP FUNCTION IF EXISTS %I.__PREFIX___run_%s(jsonb)', home, connector.id);
+    DELETE FROM __SCHEMA__.__PREFIX___kafka_change s WHERE s.connector_id = connector.id;
+    DELETE FROM __SCHEMA__.__PREFIX___consumer_offset o WHERE o.consumer_group = connector.name AND o.topic_id = connector.topic_id;
+    DELETE FROM __SCHEMA__.__PREFIX___consumer_registration r WHERE r.consumer_group = connector.name AND r.topic_id = connector.topic_id;
+    DELETE FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.id = connector.id;
+    RETURN true;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___remove_connector FROM PUBLIC;
+
+-- step: privileges of existing gateway roles
+DO $$
+DECLARE
+    gateway regrole;
+BEGIN
+    FOR gateway IN SELECT a.grantee FROM pg_class c, aclexplode(c.relacl) a
+                    WHERE c.oid = '__SCHEMA__.__PREFIX___kafka_cluster'::regclass AND a.privilege_type = 'UPDATE' AND a.grantee NOT IN (0, c.relowner)
+                    UNION SELECT member FROM pg_auth_members WHERE roleid = 'pg_write_all_data'::regrole LOOP
+        EXECUTE format('GRANT EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___pause_connector, __SCHEMA__.__PREFIX___resume_connector, __SCHEMA__.__PREFIX___remove_connector TO %s', gateway);
+    END LOOP;
+END
+$$;

@@ -1,0 +1,84 @@
+-- The state of captures and sinks (docs/connectors.md). Like the other views, these call none of the gateway's functions.
+
+-- step: the table and the role of each connector
+-- role owns the function that reads or writes the table. With a denial, a capture publishes nothing.
+CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___kafka_connector_access AS
+SELECT c.id, t.oid AS table_id, format('%I.%I', coalesce(n.nspname, c.table_schema), coalesce(t.relname, c.table_name)) AS table_name,
+       t.relhastriggers AS has_triggers, f.proowner AS role_id, f.pronamespace AS function_schema,
+       CASE WHEN f.oid IS NULL THEN format('the connector''s function is missing; call __PREFIX___%s again', c.kind)
+            WHEN c.kind = 'sink' OR t.oid IS NULL THEN NULL
+            WHEN NOT has_table_privilege(f.proowner, t.oid, 'SELECT')
+                THEN format('role %s may no longer read the table; call __PREFIX___capture again as its owner', f.proowner::regrole)
+            WHEN t.relrowsecurity AND (t.relforcerowsecurity OR NOT pg_has_role(f.proowner, t.relowner, 'USAGE'))
+                 AND NOT (SELECT r.rolsuper OR r.rolbypassrls FROM pg_roles r WHERE r.oid = f.proowner)
+                THEN format('row-level security applies to role %s; call __PREFIX___capture again as a role that bypasses it', f.proowner::regrole)
+       END AS denial
+  FROM __SCHEMA__.__PREFIX___kafka_connector c
+  LEFT JOIN pg_class t ON t.oid = coalesce(
+            (SELECT g.tgrelid FROM pg_trigger g WHERE g.tgrelid = c.table_id AND g.tgparentid = 0 AND starts_with(g.tgname, '__PREFIX___capture_' || c.id || '_') LIMIT 1),
+            (SELECT s.oid FROM pg_class s JOIN pg_namespace n ON n.oid = s.relnamespace WHERE s.relname = c.table_name::name AND n.nspname = c.table_schema::name))
+  LEFT JOIN pg_namespace n ON n.oid = t.relnamespace
+  LEFT JOIN pg_proc f ON f.proname = ('__PREFIX___run_' || c.id)::name AND f.proargtypes = 'jsonb'::regtype::oid::text::oidvector
+        AND f.pronamespace = (SELECT s.oid FROM pg_namespace s WHERE s.nspname = (left(btrim('__SCHEMA__', '"'), 52) || '_connectors')::name);
+
+-- step: the captures whose triggers do not see every change
+CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___kafka_broken_capture AS
+SELECT c.id FROM __SCHEMA__.__PREFIX___kafka_connector c JOIN __SCHEMA__.__PREFIX___kafka_connector_access a ON a.id = c.id
+ WHERE c.kind = 'capture' AND (
+       SELECT count(*) FILTER (WHERE g.tgrelid = a.table_id) <> 4 OR bool_or(g.tgenabled <> 'A')
+         FROM pg_proc f JOIN pg_depend d ON d.refclassid = 'pg_proc'::regclass AND d.refobjid = f.oid AND d.classid = 'pg_trigger'::regclass
+         JOIN pg_trigger g ON g.oid = d.objid
+        WHERE f.proname = ('__PREFIX___trigger_' || c.id)::name);
+
+-- step: the view of connectors
+CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___connectors AS
+SELECT c.name, c.kind, a.table_name AS "table", c.topic,
+       CASE WHEN c.is_paused THEN 'paused' WHEN e.error IS NOT NULL THEN 'failed' WHEN c.is_removed THEN 'removing'
+            WHEN c.snapshot_position IS NOT NULL THEN 'snapshot' ELSE 'running' END AS state,
+       coalesce(unread.records, (SELECT count(*) FROM (SELECT FROM __SCHEMA__.__PREFIX___kafka_change s WHERE s.connector_id = c.id LIMIT 1000000) s)) AS backlog,
+       (SELECT greatest(now() - oldest, '0')
+          FROM coalesce(unread.oldest, (SELECT s.changed_at FROM __SCHEMA__.__PREFIX___kafka_change s WHERE s.connector_id = c.id ORDER BY s.id LIMIT 1)) oldest
+         WHERE oldest IS NOT NULL) AS backlog_age,
+       c.records, h.changes AS held, c.dead_letters, c.snapshot_rows,
+       CASE WHEN c.snapshot_position IS NOT NULL THEN (
+            SELECT greatest(sum(p.reltuples)::bigint, c.snapshot_rows) FROM pg_class p
+             WHERE p.relkind = 'r' AND p.reltuples >= 0 AND p.oid IN (SELECT a.table_id UNION SELECT relid FROM pg_partition_tree(a.table_id))
+            HAVING count(*) > 0) END AS snapshot_estimate,
+       e.error, c.warning, a.role_id::regrole::text AS role, c.options, c.created_at
+  FROM __SCHEMA__.__PREFIX___kafka_connector c
+  JOIN __SCHEMA__.__PREFIX___kafka_connector_access a ON a.id = c.id
+  LEFT JOIN __SCHEMA__.__PREFIX___topic t ON t.topic_name = c.topic AND t.kafka_deleted_at IS NULL
+ CROSS JOIN LATERAL (
+       SELECT sum(p.stable_seq - p.next_seq)::bigint AS records,
+              min((SELECT m.enqueued_at FROM __SCHEMA__.__PREFIX___message m WHERE m.topic_id = t.id AND m.partition_id = p.partition_id AND m.enqueue_seq >= p.next_seq
+                    ORDER BY m.enqueue_seq LIMIT 1)) AS oldest
+         FROM (SELECT b.partition_id, b.stable_seq, greatest(b.log_start_seq, (
+                      SELECT o.offset_value + 1 FROM __SCHEMA__.__PREFIX___consumer_offset o
+                       WHERE o.consumer_group = c.name AND o.topic_id = b.topic_id AND o.partition_id = b.partition_id)) AS next_seq
+                 FROM __SCHEMA__.__PREFIX___kafka_log_bounds b WHERE c.kind = 'sink' AND b.topic_id = t.id OFFSET 0) p
+        WHERE p.next_seq < p.stable_seq AND p.partition_id + 0 = p.partition_id) unread
+ CROSS JOIN LATERAL (SELECT count(*) AS changes, min(s.error) AS error FROM __SCHEMA__.__PREFIX___kafka_change s WHERE s.connector_id = c.id AND s.error IS NOT NULL) h
+ CROSS JOIN LATERAL (SELECT CASE
+       WHEN t.id IS NULL THEN format('topic %s does not exist; create it to continue', c.topic)
+       WHEN a.table_id IS NULL AND NOT c.is_removed THEN format('table %s does not exist; create it and call __PREFIX___%s again, or remove the connector', a.table_name, c.kind)
+       WHEN NOT c.is_removed AND c.id IN (SELECT b.id FROM __SCHEMA__.__PREFIX___kafka_broken_capture b WHERE b.id = c.id)
+           THEN 'a capture trigger is missing, disabled or not enabled always, so changes can be missed; call __PREFIX___capture again'
+       ELSE coalesce(a.denial, c.error, h.changes || ' change(s) cannot be published and hold back their keys: ' || h.error) END AS error) e
+ WHERE c.id + 0 = c.id;
+
+-- step: the view of changes that cannot be published
+CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___held_changes AS
+SELECT c.name AS connector, s.changed_at, s.operation::text, s.error, s.old_row, s.new_row
+  FROM __SCHEMA__.__PREFIX___kafka_connector c JOIN __SCHEMA__.__PREFIX___kafka_change s ON s.connector_id = c.id WHERE s.error IS NOT NULL;
+
+-- step: privileges of existing gateway roles
+DO $$
+DECLARE
+    gateway regrole;
+BEGIN
+    FOR gateway IN SELECT a.grantee FROM pg_class c, aclexplode(c.relacl) a
+                    WHERE c.oid = '__SCHEMA__.__PREFIX___kafka_cluster'::regclass AND a.privilege_type = 'UPDATE' AND a.grantee NOT IN (0, c.relowner) LOOP
+        EXECUTE format('GRANT SELECT ON __SCHEMA__.__PREFIX___kafka_connector_access, __SCHEMA__.__PREFIX___connectors TO %s', gateway);
+    END LOOP;
+END
+$$;

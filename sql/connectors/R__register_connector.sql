@@ -1,0 +1,261 @@
+-- The privileged parts of creating a capture or a sink (connectors.md section 5).
+
+-- step: rejecting commands from the triggers that a sink fires
+-- Their session user is the gateway's.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_reject_nested_command()
+RETURNS void
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.running_as IS NOT NULL) THEN
+        RAISE EXCEPTION 'a trigger that a sink has fired cannot change connectors' USING ERRCODE = 'insufficient_privilege';
+    END IF;
+END
+$$;
+
+-- step: whether the caller may change a connector
+-- For SECURITY DEFINER functions. Gateways, the connector's role and the owner of a captured table may.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_authorize_connector(connector __SCHEMA__.__PREFIX___kafka_connector)
+RETURNS void
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    caller CONSTANT name := coalesce(nullif(current_setting('role'), 'none'), session_user);
+BEGIN
+    PERFORM __SCHEMA__.__PREFIX___kafka_reject_nested_command();
+    IF NOT has_table_privilege(caller, '__SCHEMA__.__PREFIX___kafka_connector'::regclass, 'UPDATE') AND NOT EXISTS (
+            SELECT FROM __SCHEMA__.__PREFIX___kafka_connector_access a LEFT JOIN pg_class t ON t.oid = connector.table_id AND t.oid = a.table_id
+             WHERE a.id = connector.id AND (pg_has_role(caller, a.role_id, 'USAGE') OR pg_has_role(caller, t.relowner, 'USAGE'))) THEN
+        RAISE EXCEPTION 'role "%" may not change connector "%"', caller, connector.name USING ERRCODE = 'insufficient_privilege',
+            HINT = 'Use the role that created it.';
+    END IF;
+END
+$$;
+
+-- step: rejecting a cycle
+-- The nodes are topics and tables. A partition counts as its partitioned table.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_reject_cycle(connector_id bigint)
+RETURNS void
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    cycle text[];
+BEGIN
+    WITH RECURSIVE nodes AS MATERIALIZED (
+        SELECT c.id, c.name, c.kind, 'topic ' || c.topic AS topic, 'topic ' || (c.options->>'dead_letter_topic') AS dead_letters,
+               coalesce(pg_partition_root(a.table_id)::oid, a.table_id)::text AS relation
+          FROM __SCHEMA__.__PREFIX___kafka_connector c JOIN __SCHEMA__.__PREFIX___kafka_connector_access a ON a.id = c.id WHERE NOT c.is_removed
+    ), edges(id, name, source, target) AS MATERIALIZED (
+        SELECT n.id, n.name, n.relation, n.topic FROM nodes n WHERE n.kind = 'capture'
+        UNION ALL SELECT n.id, n.name, n.topic, unnest(ARRAY[n.relation, n.dead_letters]) FROM nodes n WHERE n.kind = 'sink'
+    ), paths(start, node, names) AS (
+        SELECT e.source, e.target, ARRAY[e.name] FROM edges e WHERE e.id = connector_id
+        UNION ALL SELECT p.start, e.target, p.names || e.name FROM paths p JOIN edges e ON e.source = p.node AND e.name <> ALL (p.names)
+    )
+    SELECT p.names INTO cycle FROM paths p WHERE p.node = p.start LIMIT 1;
+    IF FOUND THEN
+        RAISE EXCEPTION 'the connector would create a cycle: %', array_to_string(cycle, ', ') USING ERRCODE = 'invalid_recursion';
+    END IF;
+END
+$$;
+
+-- step: letting the creator add its function
+-- is_open is false when it has done so. Nobody else has USAGE on the schema.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_open_connector_schema(creator name, is_open boolean)
+RETURNS void
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    home CONSTANT text := __SCHEMA__.__PREFIX___kafka_connector_schema();
+BEGIN
+    PERFORM __SCHEMA__.__PREFIX___kafka_reject_nested_command();
+    IF pg_has_role(session_user, creator, 'MEMBER') IS NOT TRUE THEN
+        RAISE EXCEPTION 'session user "%" is not a member of role "%"', session_user, creator USING ERRCODE = 'insufficient_privilege';
+    END IF;
+    -- No topic has the ID 0, and partition 0 is the outbox's.
+    PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_lock_key(0, 1));
+    IF to_regnamespace(quote_ident(home)) IS NULL AND has_database_privilege(current_database(), 'CREATE') THEN
+        EXECUTE format('CREATE SCHEMA %I', home);
+    END IF;
+    IF NOT EXISTS (SELECT FROM pg_namespace n WHERE n.nspname = home AND pg_get_userbyid(n.nspowner) = current_user) THEN
+        RAISE EXCEPTION 'connectors need a schema "%" that belongs to role "%"', home, current_user USING ERRCODE = 'invalid_schema_name',
+            HINT = format('As an administrator, run CREATE SCHEMA %I AUTHORIZATION %I.', home, current_user);
+    ELSIF creator <> current_user THEN
+        EXECUTE format(CASE WHEN is_open THEN 'GRANT USAGE, CREATE ON SCHEMA %I TO %I' ELSE 'REVOKE USAGE, CREATE ON SCHEMA %I FROM %I' END, home, creator);
+    END IF;
+END
+$$;
+
+-- step: storing a connector
+-- Returns its row, in which snapshot_rows is NULL unless an earlier call has started a snapshot. The creator's function is dropped,
+-- for the creator to create it again.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_store_connector(kind text, name text, relation regclass, topic text, options jsonb)
+RETURNS __SCHEMA__.__PREFIX___kafka_connector
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    target record;
+    stored __SCHEMA__.__PREFIX___kafka_connector;
+    used   record;
+BEGIN
+    SELECT n.nspname::text, c.relname::text, c.relkind, c.relpersistence, c.oid < 16384 AS is_system INTO target
+      FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = relation;
+    IF target.relkind IN ('r', 'p') IS NOT TRUE OR target.relpersistence = 't' OR target.is_system THEN
+        RAISE EXCEPTION '% is not an ordinary or partitioned table', relation USING ERRCODE = 'wrong_object_type';
+    -- The second name finds the tables of any installation in the database.
+    ELSIF EXISTS (SELECT FROM pg_class r JOIN pg_class m ON m.relnamespace = r.relnamespace AND m.relname LIKE '%\_kafka\_migration'
+                   WHERE r.oid = coalesce(pg_partition_root(relation), relation) AND starts_with(r.relname, left(m.relname, -length('kafka_migration')))
+                     AND substr(r.relname, length(m.relname) - length('kafka_migration') + 1)
+                         ~ '^(kafka_|(message|message_group_lease|topic|consumer_offset|consumer_registration|content_type)$)') THEN
+        RAISE EXCEPTION 'table % belongs to the gateway and cannot have a connector', relation USING ERRCODE = 'wrong_object_type';
+    ELSIF EXISTS (SELECT FROM pg_index i WHERE i.indrelid = relation AND i.indisprimary AND NOT i.indimmediate) THEN
+        RAISE EXCEPTION 'the primary key of table % is deferrable, so it does not identify a row at all times', relation USING ERRCODE = 'feature_not_supported';
+    ELSIF octet_length(name) NOT BETWEEN 1 AND 400 OR name ~ '[[:cntrl:]]|\\' THEN
+        RAISE EXCEPTION 'name must have 1 to 400 bytes, and no backslash or control character' USING ERRCODE = 'invalid_parameter_value';
+    END IF;
+    SELECT c.* INTO stored FROM __SCHEMA__.__PREFIX___kafka_connector c JOIN __SCHEMA__.__PREFIX___kafka_connector_access a ON a.id = c.id
+     WHERE c.kind = $1 AND c.topic = $4 AND a.table_id = relation;
+    IF stored.name <> name THEN
+        RAISE EXCEPTION 'connector "%" already connects table % and topic "%"', stored.name, relation, topic USING ERRCODE = 'duplicate_object';
+    END IF;
+    name := coalesce(name, stored.name, regexp_replace(CASE kind WHEN 'capture' THEN format('%s.%s-to-%s', target.nspname, target.relname, topic)
+                                                       ELSE format('%s-to-%s.%s', topic, target.nspname, target.relname) END, '[[:cntrl:]]|\\', '_', 'g'));
+    SELECT c.* INTO stored FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.name = $2 FOR UPDATE;
+    IF FOUND THEN
+        SELECT a.table_id, a.table_name INTO used FROM __SCHEMA__.__PREFIX___kafka_connector_access a WHERE a.id = stored.id;
+        -- A capture continues with a table that has replaced a dropped one.
+        IF stored.kind <> kind OR stored.topic <> topic OR coalesce(used.table_id <> relation, kind = 'sink') THEN
+            RAISE EXCEPTION 'connector "%" already exists for table % and topic "%"', name, used.table_name, stored.topic
+                USING ERRCODE = 'duplicate_object', HINT = 'Remove it with __PREFIX___remove_connector, or pass another name.';
+        END IF;
+        PERFORM __SCHEMA__.__PREFIX___kafka_authorize_connector(stored);
+        UPDATE __SCHEMA__.__PREFIX___kafka_connector c
+           SET table_id = CASE $1 WHEN 'capture' THEN relation END, table_schema = target.nspname, table_name = target.relname, options = $5,
+               version = DEFAULT, is_removed = false, error = NULL, warning = NULL
+         WHERE c.id = stored.id RETURNING c.* INTO stored;
+        IF to_regprocedure(format('%I.__PREFIX___run_%s(jsonb)', __SCHEMA__.__PREFIX___kafka_connector_schema(), stored.id)) IS NOT NULL THEN
+            EXECUTE format('DROP FUNCTION %I.__PREFIX___run_%s(jsonb)', __SCHEMA__.__PREFIX___kafka_connector_schema(), stored.id);
+        END IF;
+    ELSE
+        -- The ID is from the clock, so that one that a restore has lost is not used again.
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_connector AS c (id, name, kind, topic, table_id, table_schema, table_name, options)
+        SELECT greatest(max(e.id) + 1, ((extract(epoch FROM clock_timestamp()) - 1735689600) * 1000)::bigint), $2, $1, $4,
+               CASE $1 WHEN 'capture' THEN relation END, target.nspname, target.relname, $5
+          FROM __SCHEMA__.__PREFIX___kafka_connector e RETURNING c.* INTO stored;
+    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_reject_cycle(stored.id);
+    RETURN stored;
+END
+$$;
+
+-- step: registering a capture
+-- A role needs EXECUTE on this function to call capture. Without a table, it closes the schema again. needs_triggers is true if the
+-- caller must create the triggers, and needs_rows if it must also stage the rows of a table without a primary key.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___register_capture(creator name, relation regclass DEFAULT NULL, name text DEFAULT NULL, topic text DEFAULT NULL,
+    options jsonb DEFAULT NULL, OUT connector __SCHEMA__.__PREFIX___kafka_connector, OUT needs_triggers boolean, OUT needs_rows boolean)
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+AS $$
+DECLARE
+    home   CONSTANT text := __SCHEMA__.__PREFIX___kafka_connector_schema();
+    layout jsonb;
+    denial text;
+BEGIN
+    PERFORM __SCHEMA__.__PREFIX___kafka_open_connector_schema(creator, relation IS NOT NULL);
+    IF relation IS NULL THEN
+        RETURN;
+    END IF;
+    SELECT CASE WHEN NOT pg_has_role(creator, t.relowner, 'USAGE') THEN 'it does not own the table'
+                WHEN NOT has_table_privilege(creator, t.oid, 'SELECT') THEN 'it may not read the table'
+                WHEN t.relrowsecurity AND t.relforcerowsecurity AND NOT (r.rolsuper OR r.rolbypassrls) THEN 'row-level security may hide rows from it' END
+      INTO denial FROM pg_class t, pg_roles r WHERE t.oid = relation AND r.rolname = creator;
+    IF denial IS NOT NULL THEN
+        RAISE EXCEPTION 'role "%" cannot capture table %: %', creator, relation, denial USING ERRCODE = 'insufficient_privilege';
+    ELSIF EXISTS (SELECT FROM pg_inherits i JOIN pg_class t ON t.oid = i.inhparent WHERE t.oid = relation AND t.relkind = 'r') THEN
+        RAISE EXCEPTION 'table % has child tables by inheritance, whose changes its triggers would not see', relation
+            USING ERRCODE = 'feature_not_supported', HINT = 'Capture each child table.';
+    END IF;
+    PERFORM __SCHEMA__.__PREFIX___create_topic(topic, (options->>'partitions')::int, '{"pgqueue.partitioner": "murmur2"}');
+    connector := __SCHEMA__.__PREFIX___kafka_store_connector('capture', name, relation, topic, options - 'partitions');
+    layout := __SCHEMA__.__PREFIX___kafka_layout_of_table(relation);
+    IF layout->'key' = '[]' AND (SELECT (__SCHEMA__.__PREFIX___kafka_topic_defaults() || t.kafka_config)->>'cleanup.policy' LIKE '%compact%' FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = topic) THEN
+        RAISE EXCEPTION 'topic "%" is compacted, but table % has no primary key', topic, relation USING ERRCODE = 'invalid_parameter_value';
+    END IF;
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_table_layout VALUES (__SCHEMA__.__PREFIX___kafka_layout_hash(layout::text), layout) ON CONFLICT DO NOTHING;
+
+    needs_triggers := EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_broken_capture b WHERE b.id = connector.id);
+    needs_rows := false;
+    -- Changes may have been missed while the triggers were not in place.
+    IF options->'snapshot' = 'false' THEN
+        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET snapshot_position = NULL WHERE c.id = connector.id;
+    ELSIF needs_triggers OR connector.snapshot_rows IS NULL THEN
+        needs_rows := layout->'key' = '[]';
+        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET snapshot_position = CASE WHEN NOT needs_rows THEN '{}'::jsonb END, snapshot_rows = 0 WHERE c.id = connector.id;
+    END IF;
+    IF needs_triggers THEN
+        -- The last parameter makes the triggers depend on the gateway's tables, so that they are dropped together.
+        EXECUTE format('CREATE OR REPLACE FUNCTION %I.__PREFIX___stage_%s("char", anyelement, anyelement, regclass DEFAULT %L) RETURNS boolean '
+                       'LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS %L', home, connector.id, '__SCHEMA__.__PREFIX___kafka_change',
+                       format('BEGIN RETURN __SCHEMA__.__PREFIX___kafka_stage_from_condition(%s, $1, $2, $3); END', connector.id));
+        EXECUTE format('CREATE OR REPLACE FUNCTION %I.__PREFIX___trigger_%s() RETURNS trigger '
+                       'LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS %L', home, connector.id,
+                       format('BEGIN PERFORM __SCHEMA__.__PREFIX___kafka_stage_from_trigger(%s, TG_RELID, TG_OP, OLD, NEW); RETURN NULL; END', connector.id));
+        -- Default privileges may omit PUBLIC. Writers need the first function, and roles that add partitions the second.
+        EXECUTE format('GRANT EXECUTE ON FUNCTION %1$I.__PREFIX___stage_%2$s, %1$I.__PREFIX___trigger_%2$s TO PUBLIC', home, connector.id);
+    END IF;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___register_capture FROM PUBLIC;
+
+-- step: registering a sink
+-- A role needs EXECUTE on this function to call sink. Without a table, it closes the schema again.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___register_sink(creator name, relation regclass DEFAULT NULL, name text DEFAULT NULL, topic text DEFAULT NULL, options jsonb DEFAULT NULL)
+RETURNS __SCHEMA__.__PREFIX___kafka_connector
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+AS $$
+DECLARE
+    source    __SCHEMA__.__PREFIX___topic;
+    connector __SCHEMA__.__PREFIX___kafka_connector;
+BEGIN
+    PERFORM __SCHEMA__.__PREFIX___kafka_open_connector_schema(creator, relation IS NOT NULL);
+    IF relation IS NULL THEN
+        RETURN NULL;
+    END IF;
+    SELECT * INTO source FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = topic AND t.kafka_deleted_at IS NULL;
+    IF NOT FOUND THEN
+        RAISE EXCEPTION 'topic "%" does not exist', topic USING ERRCODE = 'undefined_object', HINT = 'Create the topic first, for example with __PREFIX___create_topic.';
+    END IF;
+    connector := __SCHEMA__.__PREFIX___kafka_store_connector('sink', name, relation, topic, options);
+    PERFORM __SCHEMA__.__PREFIX___kafka_authorize(connector.name, topic);
+    IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = connector.name)
+        OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_group g WHERE g.group_id = connector.name AND g.has_members) THEN
+        RAISE EXCEPTION 'group "%" is in use by other consumers', connector.name USING ERRCODE = 'object_in_use', HINT = 'Pass another name.';
+    ELSIF options ? 'dead_letter_topic' THEN
+        PERFORM __SCHEMA__.__PREFIX___create_topic(options->>'dead_letter_topic');
+    END IF;
+    INSERT INTO __SCHEMA__.__PREFIX___consumer_offset (consumer_group, topic_id, partition_id, offset_value)
+    SELECT connector.name, source.id, b.partition_id, b.log_start_seq - 1 FROM __SCHEMA__.__PREFIX___kafka_log_bounds b WHERE b.topic_id = source.id ON CONFLICT DO NOTHING;
+    -- A manual registration (storage.md D10): aggressive retention waits for it, and nothing advances its offsets.
+    INSERT INTO __SCHEMA__.__PREFIX___consumer_registration (consumer_group, topic_id, kafka_heartbeat_at) VALUES (connector.name, source.id, now() + interval '1 microsecond')
+    ON CONFLICT (consumer_group, topic_id) DO UPDATE SET last_heartbeat_at = now(), kafka_heartbeat_at = excluded.kafka_heartbeat_at;
+    UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET topic_id = source.id, partition_count = source.partition_count WHERE c.id = connector.id;
+    RETURN connector;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___register_sink FROM PUBLIC;
+
+-- step: creating the function that the caller owns
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_create_creator_function(connector __SCHEMA__.__PREFIX___kafka_connector, path text)
+RETURNS void
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    signature CONSTANT text := format('%I.__PREFIX___run_%s(pg_catalog.jsonb)', __SCHEMA__.__PREFIX___kafka_connector_schema(), connector.id);
+    creation  CONSTANT text := format('CREATE FUNCTION %s RETURNS pg_catalog.text[] LANGUAGE plpgsql SECURITY DEFINER SET search_path FROM CURRENT AS %L; '
+                                      'GRANT EXECUTE ON FUNCTION %1$s TO PUBLIC', signature, __SCHEMA__.__PREFIX___kafka_creator_function_body(connector));
+BEGIN
+    PERFORM set_config('search_path', concat_ws(', ', nullif(nullif(btrim(path), ''), '""'), 'pg_temp'), true);
+    EXECUTE creation;
+END
+$$;

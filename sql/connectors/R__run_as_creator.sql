@@ -1,0 +1,253 @@
+-- Reads snapshots and writes sinks with the privileges of the role that created the connector (connectors.md section 5).
+
+-- step: the next chunk of a snapshot
+-- request has the table's OID and the position. Returns the layout, the next position or NULL after the last chunk, and the rows.
+-- A row that exceeds max_row_bytes is cut off and preceded by an exclamation mark.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_read_chunk(connector bigint, request jsonb)
+RETURNS text[]
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+SET row_security = off
+SET lock_timeout = '200ms'
+SET DateStyle = 'ISO'
+SET IntervalStyle = 'iso_8601'
+SET TimeZone = 'UTC'
+SET bytea_output = 'hex'
+SET extra_float_digits = 3
+SET lc_monetary = 'C'
+AS $$
+DECLARE
+    source   text;
+    key      record;
+    position jsonb := request->'position';
+    layout   text;
+    is_done  boolean := true;
+    bytes    bigint := 0;
+    last_key text[];
+    next     record;
+    rows     text[] := '{}';
+BEGIN
+    SELECT CASE c.relkind WHEN 'p' THEN '' ELSE 'ONLY ' END || c.oid::regclass INTO source FROM pg_class c
+      JOIN pg_trigger t ON t.tgrelid = c.oid AND t.tgname = format('__PREFIX___capture_%s_insert', connector) WHERE c.oid = (request->>'table')::oid;
+    IF NOT FOUND THEN
+        RAISE EXCEPTION 'the table or its capture trigger does not exist' USING ERRCODE = 'undefined_table';
+    END IF;
+    -- Keeps the columns unchanged until the chunk is read.
+    EXECUTE format('LOCK TABLE %s IN ACCESS SHARE MODE', source);
+    layout := __SCHEMA__.__PREFIX___kafka_layout_of_table((request->>'table')::oid);
+    SELECT string_agg(format('t.%I', a.attname), ', ' ORDER BY k.number) AS columns,
+           string_agg(format('t.%I DESC', a.attname), ', ' ORDER BY k.number) AS reversed,
+           string_agg(format('format(''%%s'', t.%I)', a.attname), ', ' ORDER BY k.number) AS texts,
+           string_agg(format('(%%1$s->>%s)::%s', k.number - 1, replace(__SCHEMA__.__PREFIX___kafka_base_type(a.atttypid, a.atttypmod), '%', '%%')), ', ' ORDER BY k.number) AS bound,
+           string_agg(concat_ws(' ', a.attname, format_type(a.atttypid, a.atttypmod), a.attcollation::regcollation), ', ' ORDER BY k.number) AS signature,
+           string_agg(DISTINCT o.opcnamespace::regnamespace::text, ', ') AS operator_schemas
+      INTO key
+      FROM pg_index i CROSS JOIN LATERAL unnest(i.indkey::int2[], i.indclass::oid[]) WITH ORDINALITY k(attnum, class, number)
+      JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum JOIN pg_opclass o ON o.oid = k.class
+     WHERE i.indrelid = (request->>'table')::oid AND i.indisprimary AND i.indimmediate;
+    IF key.columns IS NULL THEN
+        RAISE EXCEPTION 'the table no longer has a primary key' USING ERRCODE = 'object_not_in_prerequisite_state';
+    END IF;
+    -- The comparisons must be those of the index, also for a type such as citext.
+    PERFORM set_config('search_path', format('pg_catalog, %s, pg_temp', key.operator_schemas), true);
+    -- Another key may sort differently, so the snapshot starts again. Rows above the highest key are published as inserts.
+    IF position->>'key' IS DISTINCT FROM key.signature THEN
+        EXECUTE format('SELECT ARRAY[%s] FROM %s t ORDER BY %s LIMIT 1', key.texts, source, key.reversed) INTO last_key;
+        position := jsonb_build_object('key', key.signature, 'until', last_key);
+    END IF;
+    FOR next IN EXECUTE format('SELECT textin(record_out(t.*)) AS content, ARRAY[%1$s] AS key FROM %2$s t WHERE (%3$s) <= (%4$s) %5$s ORDER BY %3$s LIMIT $3 + 1',
+            key.texts, source, key.columns, format(key.bound, '$1'),
+            CASE WHEN position ? 'after' THEN format('AND (%s) > (%s)', key.columns, format(key.bound, '$2')) END)
+        USING position->'until', position->'after', (request->>'max_rows')::int
+    LOOP
+        is_done := cardinality(rows) < (request->>'max_rows')::int AND bytes < (request->>'max_bytes')::bigint;
+        EXIT WHEN NOT is_done;
+        bytes := bytes + octet_length(next.content);
+        rows := rows || CASE WHEN octet_length(next.content) <= (request->>'max_row_bytes')::bigint THEN next.content
+                             ELSE concat('!', left(next.content, {ROW_PREFIX_LENGTH})) END;
+        last_key := next.key;
+    END LOOP;
+    RETURN ARRAY[layout, CASE WHEN NOT is_done THEN (position || jsonb_build_object('after', last_key))::text END] || rows;
+END
+$$;
+
+-- step: writing a batch of a sink
+-- Each step of request has an action, the columns that its rows have, the columns to update, and the rows as arrays of texts. The
+-- table's triggers run with the search_path of the sink's creator. Values are cast without a length, because a cast truncates and
+-- an assignment rejects.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_write_rows(target regclass, request jsonb)
+RETURNS void
+LANGUAGE plpgsql VOLATILE
+SET DateStyle = 'ISO, YMD'
+SET TimeZone = 'UTC'
+SET array_nulls = on
+AS $$
+DECLARE
+    step    jsonb;
+    columns record;
+    source  text;
+    key     CONSTANT text[] := ARRAY(SELECT quote_ident(k) FROM jsonb_array_elements_text(request->'key') k);
+    matches CONSTANT text := (SELECT string_agg(format('t.%1$s = v.%1$s', k), ' AND ') FROM unnest(key) k);
+    updates text;
+BEGIN
+    -- Otherwise a missing privilege could not be told from a row that a policy rejects.
+    IF NOT (SELECT bool_and(has_table_privilege(target, p)) FROM unnest(
+                CASE WHEN matches IS NULL THEN ARRAY['INSERT'] ELSE ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE'] END) p) THEN
+        RAISE EXCEPTION 'role "%" no longer has the privileges to write table %', current_user, target USING ERRCODE = 'invalid_authorization_specification';
+    END IF;
+    FOR step IN SELECT jsonb_array_elements(request->'steps') LOOP
+        SELECT string_agg(quote_ident(c.name), ', ' ORDER BY c.number) AS names,
+               string_agg(format('(r.value->>%s)::%s AS %I', c.number - 1, CASE b.type WHEN 'money' THEN 'numeric::money' ELSE b.type END, c.name), ', ' ORDER BY c.number) AS casts
+          INTO columns
+          FROM jsonb_array_elements_text(step->'columns') WITH ORDINALITY c(name, number)
+          LEFT JOIN pg_attribute a ON a.attrelid = target AND a.attname = c.name::name,
+               LATERAL (SELECT regexp_replace(regexp_replace(coalesce(__SCHEMA__.__PREFIX___kafka_base_type(a.atttypid, -1), 'text'),
+                           '^(character varying|character)\(\d+\)', 'text'), '^(bit varying|bit)\(\d+\)', 'varbit') AS type) b;
+        source := format('(SELECT %s FROM jsonb_array_elements($1) r) v', columns.casts);
+        updates := (SELECT string_agg(format('%1$I = %2$s.%1$I', u, CASE step->>'action' WHEN 'update' THEN 'v' ELSE 'excluded' END), ', ')
+                      FROM jsonb_array_elements_text(step->'updates') u);
+        EXECUTE CASE step->>'action'
+            WHEN 'delete' THEN format('DELETE FROM %s t USING %s WHERE %s', target, source, matches)
+            WHEN 'update' THEN format('UPDATE %s t SET %s FROM %s WHERE %s', target, updates, source, matches)
+            ELSE format('INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT v.* FROM %s %s', target, columns.names, source,
+                     CASE WHEN matches IS NOT NULL THEN
+                         format('ON CONFLICT (%s) DO %s', array_to_string(key, ', '), coalesce('UPDATE SET ' || updates, 'NOTHING')) END)
+            END USING step->'rows';
+    END LOOP;
+EXCEPTION WHEN insufficient_privilege THEN
+    IF row_security_active(target) THEN
+        RAISE with_check_option_violation USING MESSAGE = SQLERRM;
+    END IF;
+    RAISE;
+END
+$$;
+
+-- step: the work of a connector
+-- target is the table of a sink, or NULL for a capture.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_connector_work(connector bigint, target text, request jsonb)
+RETURNS text[]
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    stack text;
+BEGIN
+    GET DIAGNOSTICS stack = PG_CONTEXT;
+    IF request IS NULL THEN
+        RETURN NULL;
+    -- Grants do not survive every restore. A deeper stack belongs to a trigger that another sink has fired.
+    ELSIF NOT has_table_privilege(session_user, '__SCHEMA__.__PREFIX___kafka_connector'::regclass, 'UPDATE') OR cardinality(string_to_array(stack, E'\n')) > 4 THEN
+        RAISE EXCEPTION 'only a gateway can run a connector' USING ERRCODE = 'insufficient_privilege';
+    ELSIF target IS NULL THEN
+        RETURN __SCHEMA__.__PREFIX___kafka_read_chunk(connector, request);
+    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_write_rows(target::regclass, request);
+    RETURN NULL;
+END
+$$;
+
+-- step: the body of the function that the creator owns
+-- Deferred triggers would otherwise fire at the commit, with the gateway's privileges.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_creator_function_body(connector __SCHEMA__.__PREFIX___kafka_connector)
+RETURNS text
+LANGUAGE sql STABLE
+SET search_path = pg_catalog, pg_temp
+SET quote_all_identifiers = on
+AS $$
+    SELECT format('DECLARE result pg_catalog.text[] := __SCHEMA__.__PREFIX___kafka_connector_work(%s, %L, $1); BEGIN SET CONSTRAINTS ALL IMMEDIATE; RETURN result; END',
+        $1.id, CASE $1.kind WHEN 'sink' THEN format('%I.%I', $1.table_schema, $1.table_name) END)
+$$;
+
+-- step: the version of that function
+-- NULL if the function is missing or was altered.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_creator_function_version(connector __SCHEMA__.__PREFIX___kafka_connector)
+RETURNS text
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN (SELECT concat(p.xmin, p.ctid) FROM pg_proc p JOIN pg_language l ON l.oid = p.prolang
+             WHERE p.oid = to_regprocedure(format('%I.__PREFIX___run_%s(jsonb)', __SCHEMA__.__PREFIX___kafka_connector_schema(), connector.id))
+               AND p.prosecdef AND l.lanname = 'plpgsql' AND p.prorettype = 'text[]'::regtype AND p.prosrc = __SCHEMA__.__PREFIX___kafka_creator_function_body(connector));
+END
+$$;
+
+-- step: calling that function
+-- The table's triggers are another role's code in the gateway's session. This function leaves no deferred trigger, cursor, prepared
+-- statement, temporary object or setting of theirs behind, so the gateway must apply its own settings again. It returns errors
+-- instead of raising them, because a rollback does not undo PREPARE.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_run_as_creator(connector_id bigint, request bytea, OUT result text[], OUT error_code text, OUT error text)
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = auto
+SET enable_seqscan = on
+SET enable_bitmapscan = on
+SET enable_sort = on
+AS $$
+DECLARE
+    connector CONSTANT __SCHEMA__.__PREFIX___kafka_connector := (SELECT c FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.id = connector_id);
+    verified  CONSTANT text := __SCHEMA__.__PREFIX___kafka_creator_function_version(connector);
+    signature CONSTANT text := format('%I.__PREFIX___run_%s', __SCHEMA__.__PREFIX___kafka_connector_schema(), connector_id);
+    statement CONSTANT text := format('SELECT %s($1)', signature);
+    encoding  CONSTANT text := current_setting('client_encoding');
+    previous  bigint;
+    command   bigint;
+    detail    text;
+    name      text;
+BEGIN
+    BEGIN
+        IF verified IS NULL THEN
+            RAISE undefined_function USING MESSAGE = format('the connector''s function is missing or was altered; call __PREFIX___%s again', connector.kind);
+        END IF;
+        -- A role that kept its access to the schema could call other connectors' functions from a trigger.
+        FOR name IN SELECT DISTINCT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END FROM pg_namespace n, aclexplode(n.nspacl) a
+                     WHERE n.nspname = __SCHEMA__.__PREFIX___kafka_connector_schema()::name AND a.grantee <> n.nspowner LOOP
+            EXECUTE format('REVOKE ALL ON SCHEMA %I FROM %s CASCADE', __SCHEMA__.__PREFIX___kafka_connector_schema(), name);
+        END LOOP;
+        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET running_as = (SELECT pg_get_userbyid(p.proowner) FROM pg_proc p WHERE p.oid = to_regprocedure(signature || '(jsonb)'))
+         WHERE c.id = connector_id;
+        PERFORM set_config('pgqueue.is_gateway', 'off', true), set_config('pgqueue.is_committing', 'on', true);
+        EXECUTE statement INTO result USING convert_from(request, 'UTF8')::jsonb;
+        -- A trigger can defer another one again, but only by writing a row, which advances the command counter.
+        FOR attempt IN 1 .. 20 LOOP
+            SET LOCAL search_path = pg_catalog, pg_temp;
+            UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET kind = c.kind WHERE c.id = connector_id RETURNING c.cmin::text INTO command;
+            EXIT WHEN command = previous + 1;
+            IF attempt = 20 OR __SCHEMA__.__PREFIX___kafka_creator_function_version(connector) IS DISTINCT FROM verified THEN
+                RAISE invalid_function_definition USING MESSAGE = 'triggers keep deferring themselves, or the connector''s function was altered';
+            END IF;
+            previous := command;
+            EXECUTE statement USING NULL::jsonb;
+        END LOOP;
+        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET running_as = NULL WHERE c.id = connector_id;
+    EXCEPTION WHEN OTHERS OR query_canceled OR assert_failure THEN
+        GET STACKED DIAGNOSTICS error_code = RETURNED_SQLSTATE, error = MESSAGE_TEXT, detail = PG_EXCEPTION_DETAIL;
+        -- The details of other errors repeat the whole row.
+        error := left(concat_ws(': ', error, CASE WHEN error_code IN ('23503', '23505', '22P05') THEN nullif(detail, '') END), 500);
+        result := NULL;
+    END;
+    EXECUTE 'CLOSE ALL';
+    IF pg_my_temp_schema() <> 0 THEN
+        DISCARD TEMP;
+    END IF;
+    FOR name IN SELECT s.name FROM pg_prepared_statements s WHERE s.from_sql LOOP
+        EXECUTE format('DEALLOCATE %I', name);
+    END LOOP;
+    RESET ALL;
+    SET LOCAL search_path = pg_catalog, pg_temp;
+    PERFORM set_config('client_encoding', encoding, false);
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_run_as_creator FROM PUBLIC;
+
+-- step: privileges of existing gateway roles
+DO $$
+DECLARE
+    gateway regrole;
+BEGIN
+    FOR gateway IN SELECT a.grantee FROM pg_class c, aclexplode(c.relacl) a
+                    WHERE c.oid = '__SCHEMA__.__PREFIX___kafka_cluster'::regclass AND a.privilege_type = 'UPDATE' AND a.grantee NOT IN (0, c.relowner)
+                    UNION SELECT member FROM pg_auth_members WHERE roleid = 'pg_write_all_data'::regrole LOOP
+        EXECUTE format('GRANT EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_run_as_creator TO %s', gateway);
+    END LOOP;
+END
+$$;
