@@ -179,6 +179,9 @@ class Sizes:
     console_list_rounds: int = 6
     console_list_requests: int = 7
     console_produce_rounds: int = 16
+    connector_rows: int = 200_000
+    large_transaction_rows: int = 1_000_000
+    snapshot_rows: int = 10_000_000
 
 
 #: `--quick`: to see that every load works.
@@ -198,7 +201,8 @@ QUICK = Sizes(
     bulk_rows_records=60_000, bulk_batches_records=200_000, bulk_large_records=20_000,
     replay_rows_records=50_000, replay_batches_records=200_000, sizing_batched_requests=100, sizing_single_requests=400,
     sizing_read_seconds=0.2, console_records=(10_000, 200_000), console_page_rounds=4, console_page_requests=20,
-    console_search_rounds=2, console_topics=(100, 1_000), console_list_rounds=2, console_list_requests=3, console_produce_rounds=2)
+    console_search_rounds=2, console_topics=(100, 1_000), console_list_rounds=2, console_list_requests=3, console_produce_rounds=2,
+    connector_rows=60_000, large_transaction_rows=50_000, snapshot_rows=100_000)
 
 #: `bench-smoke`: small enough for a debug build within a minute and a half.
 SMOKE = Sizes(wal_files=16, small_records=120_000, cold_records=150_000, producers=100, window_seconds=4, tail_seconds=6)

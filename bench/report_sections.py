@@ -9,6 +9,7 @@ from first_record import RETRY_SECONDS
 from group_driver import HEARTBEAT_SECONDS
 from load import Found, Sizes
 from loads.rebalance import LARGE, SMALL
+from report_connectors import connectors_section
 from report_console import console_section
 from report_database import (network_delay_section, postgres_settings_section, replica_reads_section, round_trips_section,
                              time_partitions_section)
@@ -322,6 +323,7 @@ SECTIONS: dict[str, tuple[str, Callable[[Run, Sizes], list[str]]]] = {
     "schema-lookup": ("Schema lookup", schema_lookup),
     "schema-registration": ("Schema registration", schema_registration),
     "schema-validation": ("Schema validation", schema_validation),
+    "connectors": ("Captures and sinks", connectors_section),
     "console": ("Web console", console_section),
     "groups-at-tail": ("Several groups on one topic", groups_at_tail),
     "many-rows": ("Table size", many_rows),

@@ -1,9 +1,9 @@
 """The loads, in the order in which they run; one file each."""
 
-from . import (cold_read, compressed, console, delivery, end_to_end, groups_at_tail, growth, held_snapshot, idle, job_features,
-               job_path, many_producers, many_rows, memory, network_delay, network_round_trips, postgres_settings, produce, rebalance,
-               replica_reads, round_trip, schema_lookup, schema_registration, schema_validation, share_queue, sizing,
-               sql_queue, startup, stressed_queue, time_partitions, transactions)
+from . import (cold_read, compressed, connectors, console, delivery, end_to_end, groups_at_tail, growth, held_snapshot, idle,
+               job_features, job_path, many_producers, many_rows, memory, network_delay, network_round_trips, postgres_settings,
+               produce, rebalance, replica_reads, round_trip, schema_lookup, schema_registration, schema_validation,
+               share_queue, sizing, sql_queue, startup, stressed_queue, time_partitions, transactions)
 
 ALL = [
     startup.Startup(),
@@ -40,5 +40,6 @@ ALL = [
     schema_lookup.SchemaLookup(),
     schema_registration.SchemaRegistration(),
     schema_validation.SchemaValidation(),
+    connectors.Connectors(),
     console.WebConsole(),
 ]

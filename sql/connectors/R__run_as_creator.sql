@@ -2,12 +2,15 @@
 
 -- step: the next chunk of a snapshot
 -- request has the table's OID and the position. Returns the layout, the next position or NULL after the last chunk, and the rows.
--- A row that exceeds max_row_bytes is cut off and preceded by an exclamation mark.
+-- A row that exceeds max_row_bytes is cut off and preceded by an exclamation mark. Without statistics, the planner would sort the
+-- rest of the table for each chunk.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_read_chunk(connector bigint, request jsonb)
 RETURNS text[]
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
 SET row_security = off
+SET enable_sort = off
+SET jit = off
 SET lock_timeout = '200ms'
 SET DateStyle = 'ISO'
 SET IntervalStyle = 'iso_8601'

@@ -10,8 +10,9 @@ $$;
 
 -- step: storing one change
 -- Reads none of the gateway's tables, which would cause serialization failures. A cast to text could be the table owner's function.
+-- Returns false, because RETURN calls a function faster than PERFORM does.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_store_change(connector bigint, operation "char", old_row anyelement, new_row anyelement)
-RETURNS void
+RETURNS boolean
 LANGUAGE plpgsql VOLATILE
 SET plan_cache_mode = force_generic_plan
 SET DateStyle = 'ISO'
@@ -48,6 +49,7 @@ BEGIN
     END IF;
     INSERT INTO __SCHEMA__.__PREFIX___kafka_change (connector_id, transaction_id, changed_at, operation, is_partial, layout, old_row, new_row)
     VALUES (connector, pg_current_xact_id(), clock_timestamp(), operation, is_partial, layout, old_text, new_text);
+    RETURN false;
 END
 $$;
 
@@ -84,8 +86,7 @@ BEGIN
             RETURN false;
         END IF;
     END IF;
-    PERFORM __SCHEMA__.__PREFIX___kafka_store_change(connector, operation, old_row, new_row);
-    RETURN false;
+    RETURN __SCHEMA__.__PREFIX___kafka_store_change(connector, operation, old_row, new_row);
 END
 $$;
 

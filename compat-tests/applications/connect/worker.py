@@ -30,7 +30,7 @@ def process(log, *command):
 
 
 class Worker:
-    def __init__(self, stack, server, jars, plugins, folder, group, converter="storage.StringConverter"):
+    def __init__(self, stack, server, jars, plugins, folder, group, converter="storage.StringConverter", java=JAVA):
         """`jars` are Connect's own; `plugins` has those of connectors, `folder` is for what it writes."""
         self.port = free_port()
         properties = folder / f"{self.port}.properties"
@@ -44,7 +44,7 @@ class Worker:
         })
         # The file connectors are those of plugin.path.
         jars = ":".join(str(jar) for jar in jars.glob("*.jar") if not jar.name.startswith("connect-file-"))
-        command = [*JAVA, "-cp", jars, "org.apache.kafka.connect.cli.ConnectDistributed", properties]
+        command = [*java, "-cp", jars, "org.apache.kafka.connect.cli.ConnectDistributed", properties]
         self.process = stack.enter_context(process(folder / f"{self.port}.log", *command))
 
     def ask(self, path, method="GET", body=None):

@@ -18,6 +18,7 @@ COMPAT = Path(__file__).resolve().parents[2]
 PAGE = COMPAT.parent / "docs/debezium.md"
 sys.path[:0] = [str(COMPAT), str(COMPAT / "applications/connect")]
 
+from equal_events import compare  # noqa: E402
 from harness.gateway import Gateway, data_dir, url_of  # noqa: E402
 from harness.wait import wait_for  # noqa: E402
 from worker import Worker, process  # noqa: E402
@@ -164,6 +165,9 @@ class Table:
         slot = f"SELECT confirmed_flush_lsn >= '{written}' FROM pg_replication_slots WHERE slot_name = 'orders'"
         wait_for("the slot moves on", lambda: sql(self.database, slot) == ["t"])
 
+    def a_capture_publishes_the_same_events(self):
+        compare(self.server, self.database, lambda commands: sql(self.database, commands), self.worker.ask)
+
     def check_warns_only_without_the_documented_timeout(self):
         def warns():
             done = subprocess.run([self.binary, "check", "--database-url", self.database], capture_output=True, text=True, check=True)
@@ -219,6 +223,7 @@ def main(binary, work, jars):
             table.every_change_arrives_in_order_though_the_worker_is_killed,
             table.nothing_else_is_captured,
             table.the_slot_lets_go_of_what_only_the_gateway_has_written,
+            table.a_capture_publishes_the_same_events,
             table.check_warns_only_without_the_documented_timeout,
             table.a_fast_shutdown_does_not_wait_for_the_default_timeout,
         )

@@ -11,9 +11,13 @@ const MONTH: i64 = DAY * 1461 / 48;
 const DAYS_TO_EPOCH: i64 = 719_468;
 const DAYS_PER_400_YEARS: i64 = 146_097;
 
-/// The values of pgjdbc, which Debezium passes on.
-pub(crate) const INFINITY: i64 = 9_223_372_036_825_200_000;
-pub(crate) const NEGATIVE_INFINITY: i64 = -9_223_372_036_832_400_000;
+/// The infinite timestamps of pgjdbc, which Debezium passes on for some precisions.
+const INFINITY: i64 = 9_223_372_036_825_200_000;
+const NEGATIVE_INFINITY: i64 = -9_223_372_036_832_400_000;
+
+/// Debezium's infinite dates, which are outside PostgreSQL's range.
+pub(crate) const INFINITE_DATE: i32 = 2_146_033_979;
+pub(crate) const NEGATIVE_INFINITE_DATE: i32 = -2_147_472_691;
 
 /// The days since 1970 of a date or timestamp, and the text of its time.
 pub(crate) fn parse_date(text: &str) -> Option<(i64, &str)> {
@@ -43,8 +47,8 @@ pub(crate) fn parse_time(text: &str) -> Option<i64> {
 /// In units of `1 / per_second` seconds.
 pub(crate) fn parse_timestamp(text: &str, per_second: i64) -> Option<i64> {
     match text {
-        "infinity" => return Some(INFINITY),
-        "-infinity" => return Some(NEGATIVE_INFINITY),
+        "infinity" => return Some(if per_second == MICROS { i64::MAX } else { INFINITY }),
+        "-infinity" => return Some(if per_second == MICROS { i64::MIN } else { NEGATIVE_INFINITY }),
         _ => {}
     }
     let (days, time) = parse_date(text)?;
@@ -116,8 +120,8 @@ pub(crate) fn to_micros(value: i64, per_second: i64) -> i128 {
 
 pub(crate) fn format_timestamp(value: i64, per_second: i64) -> Option<String> {
     match value {
-        INFINITY => return Some("infinity".to_owned()),
-        NEGATIVE_INFINITY => return Some("-infinity".to_owned()),
+        INFINITY | i64::MAX => return Some("infinity".to_owned()),
+        NEGATIVE_INFINITY | i64::MIN => return Some("-infinity".to_owned()),
         _ => {}
     }
     let micros = to_micros(value, per_second);

@@ -66,6 +66,7 @@ fn debezium(out: &mut Vec<u8>, text: &str, kind: Kind, mapping: Mapping) -> Opti
         Kind::Decimal { scale, .. } => bytes(out, &decimal::unscaled(text, scale)?, mapping),
         Kind::Money => debezium(out, &amount(text), Kind::Decimal { precision: 19, scale: 2 }, mapping),
         Kind::Numeric => {
+            let text = if text.contains('.') { text.trim_end_matches('0') } else { text };
             write!(out, r#"{{"scale":{},"value":"#, decimal::scale_of(text)).ok()?;
             bytes(out, &decimal::unscaled(text, 0)?, mapping)?;
             raw(out, "}")
@@ -74,11 +75,11 @@ fn debezium(out: &mut Vec<u8>, text: &str, kind: Kind, mapping: Mapping) -> Opti
         Kind::Bits { length: Some(1), .. } => raw(out, if text == "1" { "true" } else { "false" }),
         Kind::Bits { .. } => {
             let byte = |bits: &[u8]| bits.iter().fold(0, |byte, bit| byte << 1 | bit & 1);
-            bytes(out, &Vec::from_iter(text.as_bytes().rchunks(8).map(byte)), mapping)
+            bytes(out, &Vec::from_iter(text.trim_start_matches('0').as_bytes().rchunks(8).map(byte)), mapping)
         }
         Kind::Date => match text {
-            "infinity" => number(out, i32::MAX.into()),
-            "-infinity" => number(out, i32::MIN.into()),
+            "infinity" => number(out, temporal::INFINITE_DATE.into()),
+            "-infinity" => number(out, temporal::NEGATIVE_INFINITE_DATE.into()),
             _ => number(out, temporal::parse_date(text)?.0),
         },
         Kind::Time { per_second } => number(out, temporal::parse_time(text)? / (MICROS / per_second)),

@@ -56,7 +56,7 @@ pub(crate) async fn run(context: &Context, connector: &mut Connector) -> Result<
         warning: None,
         active_at: Instant::now(),
     };
-    let mut tracking_due = Instant::now();
+    let (mut tracking_due, mut pause) = (Instant::now(), SHORTEST_POLL);
     loop {
         if Instant::now() >= tracking_due {
             context.store.connectors.track_table(publisher.connector).await?;
@@ -67,7 +67,14 @@ pub(crate) async fn run(context: &Context, connector: &mut Connector) -> Result<
         if (max_record_bytes(&topic), topic.config.compacted) != (max_record_bytes(&first), first.config.compacted) {
             return Err(ConnectorError::Changed);
         }
-        let pause = publisher.step(topic).await?;
+        // The previous batch is appended while the next is converted.
+        let is_continued = pause.is_zero();
+        let append = async {
+            if is_continued {
+                context.store.connectors.append_published().await;
+            }
+        };
+        pause = tokio::join!(append, publisher.step(topic)).1?;
         context.report(publisher.connector, publisher.snapshot_error.clone(), &BTreeMap::new()).await?;
         if !pause.is_zero() {
             sleep(pause).await;
@@ -113,7 +120,11 @@ impl Publisher<'_> {
         }
         store.publish(self.connector, &mut self.cursor, &read, publication).await?;
         self.active_at = Instant::now();
-        Ok(if has_more { Duration::ZERO } else { (started.elapsed() * REST_FACTOR).clamp(SHORTEST_POLL, LONGEST_REST) })
+        if has_more {
+            return Ok(Duration::ZERO);
+        }
+        store.append_published().await;
+        Ok((started.elapsed() * REST_FACTOR).clamp(SHORTEST_POLL, LONGEST_REST))
     }
 
     /// A snapshot that cannot continue does not delay the changes.

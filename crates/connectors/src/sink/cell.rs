@@ -145,8 +145,8 @@ impl Conversion {
 fn number(json: &str, source: Kind) -> Option<String> {
     match source {
         Kind::Date => Some(match json.parse().ok()? {
-            i32::MAX => "infinity".to_owned(),
-            i32::MIN => "-infinity".to_owned(),
+            temporal::INFINITE_DATE.. => "infinity".to_owned(),
+            ..=temporal::NEGATIVE_INFINITE_DATE => "-infinity".to_owned(),
             days => temporal::format_date(days, ""),
         }),
         Kind::Time { per_second } => {

@@ -192,7 +192,7 @@ impl Connectors {
         Ok(Some(Chunk { layout, progress: SnapshotProgress { next_position, rows: rows.len() as i64 }, rows }))
     }
 
-    /// Commits the outcome of `read`, advances the cursor past it, and appends the records to the log.
+    /// Commits the outcome of `read`, and advances the cursor past it.
     ///
     /// # Errors
     /// [`StoreError::Contended`] if the connector has changed. After any error, load it again and use a new cursor.
@@ -204,14 +204,17 @@ impl Connectors {
         publication: Publication,
     ) -> Result<(), StoreError> {
         let _permit = self.capture_permits.acquire().await;
-        let has_records = !publication.records.is_empty();
         let transaction_id = self.commit_publication(connector, publication).await?;
         cursor.advance(&read.state, read.cut_at, transaction_id);
-        // The outbox task retries and reports a failure.
-        if has_records && let Ok(partitions) = self.log.append_sent().await {
+        Ok(())
+    }
+
+    /// Moves published records from the outbox to the log. The outbox task retries and reports a failure.
+    pub async fn append_published(&self) {
+        let _permit = self.append_permit.acquire().await;
+        if let Ok(partitions) = self.log.append_sent().await {
             let _ = self.log.settled(&partitions).await;
         }
-        Ok(())
     }
 
     /// Returns the ID of the transaction.

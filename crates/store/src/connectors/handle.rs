@@ -20,6 +20,8 @@ pub struct Connectors {
     /// Limit the connections that batches take from groups. Captures have their own, because a sink can wait for locks.
     pub(super) capture_permits: Arc<Semaphore>,
     pub(super) creator_permits: Arc<Semaphore>,
+    /// PostgreSQL lets only one session drain the outbox.
+    pub(super) append_permit: Arc<Semaphore>,
 }
 
 /// A connector as of its last batch. Its batches fail with [`ConnectorError::Changed`] once it is out of date.
@@ -70,7 +72,8 @@ impl Connectors {
     pub(crate) fn new(db: Database, log: Log, recovery: Recovery) -> Self {
         let permits = || Arc::new(Semaphore::new((db.config().postgres.db_max_connections as usize / 8).max(1)));
         let statements = Arc::new(ConnectorStatements::new(db.tables()));
-        Self { capture_permits: permits(), creator_permits: permits(), statements, db, log, recovery }
+        let append_permit = Arc::new(Semaphore::new(1));
+        Self { capture_permits: permits(), creator_permits: permits(), append_permit, statements, db, log, recovery }
     }
 
     /// The ID and the name of each connector that is not paused.

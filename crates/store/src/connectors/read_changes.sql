@@ -5,7 +5,7 @@ SELECT (SELECT version FROM {kafka_connector} WHERE id = $1) AS version, {kafka_
        NULL::bigint AS id, NULL::bigint AS transaction_id, NULL::bigint AS changed_at_us, NULL::"char" AS operation,
        NULL::boolean AS is_partial, NULL::text AS layout, NULL::text AS old_row, NULL::text AS new_row, NULL::text AS error, NULL::bigint AS bytes
 UNION ALL
-SELECT NULL, NULL, NULL, NULL, c.id, c.transaction_id::text::bigint, (extract(epoch FROM c.changed_at) * 1000000)::bigint, c.operation,
+SELECT NULL, NULL, NULL, NULL, c.id, c.transaction_id::text::bigint, (date_part('epoch', c.changed_at) * 1000000)::bigint, c.operation,
        c.is_partial OR c.bytes > $7, c.layout,
        CASE WHEN c.bytes > $7 THEN substr(c.old_row, 1, {ROW_PREFIX_LENGTH}) ELSE c.old_row END,
        CASE WHEN c.bytes > $7 THEN substr(c.new_row, 1, {ROW_PREFIX_LENGTH}) ELSE c.new_row END, c.error, c.bytes
