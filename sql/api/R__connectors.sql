@@ -38,6 +38,10 @@ BEGIN
     END IF;
     PERFORM __SCHEMA__.__PREFIX___kafka_check_columns("table", columns);
     topic := coalesce(topic, regexp_replace(array_to_string(parse_ident("table"::text), '.'), '[^a-zA-Z0-9._-]', '_', 'g'));
+    -- Before the lock on all connectors, which must not be held while waiting for the table's writers.
+    IF EXISTS (SELECT FROM pg_class t WHERE t.oid = "table" AND t.oid >= 16384 AND t.relkind IN ('r', 'p') AND pg_has_role(t.relowner, 'USAGE')) THEN
+        EXECUTE format('LOCK TABLE %s IN SHARE ROW EXCLUSIVE MODE', "table");
+    END IF;
     registered := __SCHEMA__.__PREFIX___register_capture(current_user, "table", name, topic,
         jsonb_strip_nulls(jsonb_build_object('format', format, 'columns', columns, 'snapshot', snapshot, 'partitions', partitions)));
     PERFORM __SCHEMA__.__PREFIX___kafka_create_creator_function(registered.connector, 'pg_catalog');
@@ -50,19 +54,19 @@ BEGIN
         RAISE EXCEPTION 'the snapshot of table %, which has no primary key, requires READ COMMITTED isolation', "table" USING ERRCODE = 'invalid_transaction_state';
     END IF;
     FOR wanted IN SELECT * FROM (VALUES
-        ('insert', 'ROW', format('%s(''c'', NULL, NEW)', stage)),
+        ('insert', 'ROW', format('%s(''c'', NULL, NEW.*)', stage)),
         -- A row that moves to another partition is deleted and inserted. PostgreSQL may evaluate this condition for it as well.
-        ('update', 'ROW', format('CASE WHEN OLD.tableoid = NEW.tableoid AND NEW.tableoid <> 0 THEN %s(''u'', OLD, NEW) END', stage)),
-        ('delete', 'ROW', format('%s(''d'', OLD, NULL)', stage)),
+        ('update', 'ROW', format('CASE WHEN OLD.tableoid = NEW.tableoid AND NEW.tableoid <> 0 THEN %s(''u'', OLD.*, NEW.*) END', stage)),
+        ('delete', 'ROW', format('%s(''d'', OLD.*, NULL)', stage)),
         ('truncate', 'STATEMENT', format('%s(''t'', 0, 0)', stage))) t(event, level, condition) WHERE registered.needs_triggers
     LOOP
-        EXECUTE format('CREATE OR REPLACE TRIGGER __PREFIX___capture_%1$s_%2$s AFTER %2$s ON %3$s FOR EACH %4$s WHEN (%5$s) EXECUTE FUNCTION %6$I.__PREFIX___trigger_%1$s()',
+        -- Triggers fire in the order of their names.
+        EXECUTE format('CREATE OR REPLACE TRIGGER "0___PREFIX___capture_%1$s_%2$s" AFTER %2$s ON %3$s FOR EACH %4$s WHEN (%5$s) EXECUTE FUNCTION %6$I.__PREFIX___trigger_%1$s()',
             id, wanted.event, "table", wanted.level, wanted.condition, __SCHEMA__.__PREFIX___kafka_connector_schema());
-        EXECUTE format('ALTER TABLE %s ENABLE ALWAYS TRIGGER __PREFIX___capture_%s_%s', "table", id, wanted.event);
+        EXECUTE format('ALTER TABLE %s ENABLE ALWAYS TRIGGER "0___PREFIX___capture_%s_%s"', "table", id, wanted.event);
     END LOOP;
     IF registered.needs_rows THEN
         -- Without a key, a row cannot be matched with its changes, so no writer may run beside the snapshot.
-        EXECUTE format('LOCK TABLE %s IN SHARE MODE', "table");
         EXECUTE format('SELECT count(*) FROM %s t WHERE %s(''r'', NULL, t.*)', "table", stage);
     END IF;
     PERFORM __SCHEMA__.__PREFIX___register_capture(current_user);

@@ -15,7 +15,7 @@ SELECT c.id, t.oid AS table_id, format('%I.%I', coalesce(n.nspname, c.table_sche
        END AS denial
   FROM __SCHEMA__.__PREFIX___kafka_connector c
   LEFT JOIN pg_class t ON t.oid = coalesce(
-            (SELECT g.tgrelid FROM pg_trigger g WHERE g.tgrelid = c.table_id AND g.tgparentid = 0 AND starts_with(g.tgname, '__PREFIX___capture_' || c.id || '_') LIMIT 1),
+            (SELECT g.tgrelid FROM pg_trigger g WHERE g.tgrelid = c.table_id AND g.tgparentid = 0 AND starts_with(g.tgname, '0___PREFIX___capture_' || c.id || '_') LIMIT 1),
             (SELECT s.oid FROM pg_class s JOIN pg_namespace n ON n.oid = s.relnamespace WHERE s.relname = c.table_name::name AND n.nspname = c.table_schema::name))
   LEFT JOIN pg_namespace n ON n.oid = t.relnamespace
   LEFT JOIN pg_proc f ON f.proname = ('__PREFIX___run_' || c.id)::name AND f.proargtypes = 'jsonb'::regtype::oid::text::oidvector
@@ -42,7 +42,8 @@ SELECT c.name, c.kind, a.table_name AS "table", c.topic,
        c.records, h.changes AS held, c.dead_letters, c.snapshot_rows,
        CASE WHEN c.snapshot_position IS NOT NULL THEN (
             SELECT greatest(sum(p.reltuples)::bigint, c.snapshot_rows) FROM pg_class p
-             WHERE p.relkind = 'r' AND p.reltuples >= 0 AND p.oid IN (SELECT a.table_id UNION SELECT relid FROM pg_partition_tree(a.table_id))
+             WHERE p.relkind = 'r' AND p.reltuples >= 0 AND p.oid = ANY (ARRAY(
+                   WITH RECURSIVE tree(id) AS (SELECT a.table_id UNION ALL SELECT i.inhrelid FROM tree JOIN pg_inherits i ON i.inhparent = tree.id) TABLE tree))
             HAVING count(*) > 0) END AS snapshot_estimate,
        e.error, c.warning, a.role_id::regrole::text AS role, c.options, c.created_at
   FROM __SCHEMA__.__PREFIX___kafka_connector c
@@ -63,6 +64,8 @@ SELECT c.name, c.kind, a.table_name AS "table", c.topic,
        WHEN a.table_id IS NULL AND NOT c.is_removed THEN format('table %s does not exist; create it and call __PREFIX___%s again, or remove the connector', a.table_name, c.kind)
        WHEN NOT c.is_removed AND c.id IN (SELECT b.id FROM __SCHEMA__.__PREFIX___kafka_broken_capture b WHERE b.id = c.id)
            THEN 'a capture trigger is missing, disabled or not enabled always, so changes can be missed; call __PREFIX___capture again'
+       WHEN c.kind = 'capture' AND EXISTS (SELECT FROM pg_inherits i JOIN pg_class p ON p.oid = i.inhparent WHERE p.oid = a.table_id AND p.relkind = 'r')
+           THEN 'the table has child tables by inheritance, whose changes are missed'
        ELSE coalesce(a.denial, c.error, h.changes || ' change(s) cannot be published and hold back their keys: ' || h.error) END AS error) e
  WHERE c.id + 0 = c.id;
 

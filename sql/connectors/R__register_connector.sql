@@ -109,7 +109,8 @@ BEGIN
         RAISE EXCEPTION 'name must have 1 to 400 bytes, and no backslash or control character' USING ERRCODE = 'invalid_parameter_value';
     END IF;
     SELECT c.* INTO stored FROM __SCHEMA__.__PREFIX___kafka_connector c JOIN __SCHEMA__.__PREFIX___kafka_connector_access a ON a.id = c.id
-     WHERE c.kind = $1 AND c.topic = $4 AND a.table_id = relation;
+     WHERE c.kind = $1 AND c.topic = $4 AND (a.table_id = relation OR a.table_id IS NULL
+           AND EXISTS (SELECT FROM pg_trigger g WHERE g.tgrelid = relation AND g.tgname = format('0___PREFIX___capture_%s_insert', c.id)));
     IF stored.name <> name THEN
         RAISE EXCEPTION 'connector "%" already connects table % and topic "%"', stored.name, relation, topic USING ERRCODE = 'duplicate_object';
     END IF;

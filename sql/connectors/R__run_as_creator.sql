@@ -1,5 +1,23 @@
 -- Reads snapshots and writes sinks with the privileges of the role that created the connector (connectors.md section 5).
 
+-- step: a row that can be sent as UTF-8
+-- Replaces the characters that cannot, and leaves the other fields unchanged so that the key is still known.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_convertible_row(content text)
+RETURNS text
+LANGUAGE plpgsql STABLE STRICT
+SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM convert_to(content, 'UTF8');
+    RETURN content;
+EXCEPTION WHEN character_not_in_repertoire OR untranslatable_character THEN
+    IF strpos(content, ',') = 0 THEN
+        RETURN regexp_replace(content, '[^[:ascii:]]', '?', 'g');
+    END IF;
+    RETURN (SELECT string_agg(__SCHEMA__.__PREFIX___kafka_convertible_row(f.part), ',' ORDER BY f.number) FROM string_to_table(content, ',') WITH ORDINALITY f(part, number));
+END
+$$;
+
 -- step: the next chunk of a snapshot
 -- request has the table's OID and the position. Returns the layout, the next position or NULL after the last chunk, and the rows.
 -- A row that exceeds max_row_bytes is cut off and preceded by an exclamation mark. Without statistics, the planner would sort the
@@ -20,6 +38,7 @@ SET extra_float_digits = 3
 SET lc_monetary = 'C'
 AS $$
 DECLARE
+    is_utf8  CONSTANT boolean := getdatabaseencoding() = 'UTF8';
     source   text;
     key      record;
     position jsonb := request->'position';
@@ -27,11 +46,12 @@ DECLARE
     is_done  boolean := true;
     bytes    bigint := 0;
     last_key text[];
-    next     record;
+    content  text;
+    row_key  text[];
     rows     text[] := '{}';
 BEGIN
     SELECT CASE c.relkind WHEN 'p' THEN '' ELSE 'ONLY ' END || c.oid::regclass INTO source FROM pg_class c
-      JOIN pg_trigger t ON t.tgrelid = c.oid AND t.tgname = format('__PREFIX___capture_%s_insert', connector) WHERE c.oid = (request->>'table')::oid;
+      JOIN pg_trigger t ON t.tgrelid = c.oid AND t.tgname = format('0___PREFIX___capture_%s_insert', connector) WHERE c.oid = (request->>'table')::oid;
     IF NOT FOUND THEN
         RAISE EXCEPTION 'the table or its capture trigger does not exist' USING ERRCODE = 'undefined_table';
     END IF;
@@ -53,22 +73,28 @@ BEGIN
     END IF;
     -- The comparisons must be those of the index, also for a type such as citext.
     PERFORM set_config('search_path', format('pg_catalog, %s, pg_temp', key.operator_schemas), true);
+    BEGIN
+        EXECUTE format('SELECT %s, %s', format(key.bound, '$1'), format(key.bound, '$2')) USING position->'until', position->'after';
+    EXCEPTION WHEN data_exception THEN
+        -- For example, the label of an enum was renamed.
+        position := '{}';
+    END;
     -- Another key may sort differently, so the snapshot starts again. Rows above the highest key are published as inserts.
     IF position->>'key' IS DISTINCT FROM key.signature THEN
         EXECUTE format('SELECT ARRAY[%s] FROM %s t ORDER BY %s LIMIT 1', key.texts, source, key.reversed) INTO last_key;
         position := jsonb_build_object('key', key.signature, 'until', last_key);
     END IF;
-    FOR next IN EXECUTE format('SELECT textin(record_out(t.*)) AS content, ARRAY[%1$s] AS key FROM %2$s t WHERE (%3$s) <= (%4$s) %5$s ORDER BY %3$s LIMIT $3 + 1',
+    FOR content, row_key IN EXECUTE format('SELECT textin(record_out(t.*)) AS content, ARRAY[%1$s] AS key FROM %2$s t WHERE (%3$s) <= (%4$s) %5$s ORDER BY %3$s LIMIT $3 + 1',
             key.texts, source, key.columns, format(key.bound, '$1'),
             CASE WHEN position ? 'after' THEN format('AND (%s) > (%s)', key.columns, format(key.bound, '$2')) END)
         USING position->'until', position->'after', (request->>'max_rows')::int
     LOOP
         is_done := cardinality(rows) < (request->>'max_rows')::int AND bytes < (request->>'max_bytes')::bigint;
         EXIT WHEN NOT is_done;
-        bytes := bytes + octet_length(next.content);
-        rows := rows || CASE WHEN octet_length(next.content) <= (request->>'max_row_bytes')::bigint THEN next.content
-                             ELSE concat('!', left(next.content, {ROW_PREFIX_LENGTH})) END;
-        last_key := next.key;
+        bytes := bytes + octet_length(content);
+        rows := rows || CASE WHEN octet_length(content) <= (request->>'max_row_bytes')::bigint AND (is_utf8 OR __SCHEMA__.__PREFIX___kafka_convertible_row(content) = content)
+                             THEN content ELSE concat('!', __SCHEMA__.__PREFIX___kafka_convertible_row(left(content, {ROW_PREFIX_LENGTH}))) END;
+        last_key := row_key;
     END LOOP;
     RETURN ARRAY[layout, CASE WHEN NOT is_done THEN (position || jsonb_build_object('after', last_key))::text END] || rows;
 END
@@ -84,6 +110,7 @@ LANGUAGE plpgsql VOLATILE
 SET DateStyle = 'ISO, YMD'
 SET TimeZone = 'UTC'
 SET array_nulls = on
+SET lock_timeout = '100ms'
 AS $$
 DECLARE
     step    jsonb;
@@ -98,9 +125,13 @@ BEGIN
                 CASE WHEN matches IS NULL THEN ARRAY['INSERT'] ELSE ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE'] END) p) THEN
         RAISE EXCEPTION 'role "%" no longer has the privileges to write table %', current_user, target USING ERRCODE = 'invalid_authorization_specification';
     END IF;
+    -- Sinks share a few connections. A table's lock is usually held for much longer than a row's.
+    EXECUTE format('LOCK TABLE ONLY %s IN ROW EXCLUSIVE MODE', target);
+    SET LOCAL lock_timeout = '1s';
     FOR step IN SELECT jsonb_array_elements(request->'steps') LOOP
         SELECT string_agg(quote_ident(c.name), ', ' ORDER BY c.number) AS names,
-               string_agg(format('(r.value->>%s)::%s AS %I', c.number - 1, CASE b.type WHEN 'money' THEN 'numeric::money' ELSE b.type END, c.name), ', ' ORDER BY c.number) AS casts
+               string_agg(format('(r.value->>%s)::%s AS %I', c.number - 1,
+                   CASE b.type WHEN 'money' THEN 'numeric::money' WHEN 'timestamp without time zone' THEN 'timestamptz::timestamp' ELSE b.type END, c.name), ', ' ORDER BY c.number) AS casts
           INTO columns
           FROM jsonb_array_elements_text(step->'columns') WITH ORDINALITY c(name, number)
           LEFT JOIN pg_attribute a ON a.attrelid = target AND a.attname = c.name::name,

@@ -60,7 +60,8 @@ RETURNS boolean
 LANGUAGE sql VOLATILE
 SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT current_setting('transaction_isolation') IN ('repeatable read', 'serializable') AND ($1 IS NULL OR EXISTS (
+    SELECT current_setting('transaction_isolation') IN ('repeatable read', 'serializable') AND ($1 IS NULL
+        OR (SELECT i IS NOT NULL AND NOT EXISTS (SELECT FROM pg_index v WHERE v.indexrelid = i) FROM pg_get_replica_identity_index($1) i) OR EXISTS (
         SELECT FROM (SELECT c.xmax FROM pg_class c WHERE c.oid = $1
                      UNION ALL SELECT a.xmax FROM pg_attribute a WHERE a.attrelid = $1
                      UNION ALL SELECT i.xmax FROM pg_index i WHERE i.indrelid = $1) r(replaced_by)
@@ -68,7 +69,8 @@ AS $$
 $$;
 
 -- step: the layout of a row type, whatever the snapshot
--- sample is NULL. A query would return the catalog as of the snapshot, whereas the parser uses the current one.
+-- sample is NULL. A query would return the catalog as of the snapshot, whereas the parser uses the current one. The
+-- parser does not show a newer primary key, so a missing key is replaced by the transaction's ID, and the gateway looks it up.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_layout_of_type(sample anyelement)
 RETURNS jsonb
 LANGUAGE plpgsql VOLATILE
@@ -84,7 +86,8 @@ BEGIN
     EXECUTE 'SELECT to_json(s.*) FROM (SELECT ($1).*) s' INTO nulls USING sample;
     -- Each output is a constant such as NULL::numeric(10,2).
     EXECUTE 'EXPLAIN (VERBOSE, FORMAT JSON) SELECT ($1).*' INTO plan USING sample;
-    RETURN jsonb_build_object('schema', name[1], 'table', name[2], 'key', coalesce(visible->'key', '[]'), 'columns', ARRAY(
+    RETURN jsonb_build_object('schema', name[1], 'table', name[2], 'key', coalesce(nullif(visible->'key', '[]'), to_jsonb(pg_current_xact_id())),
+        'columns', ARRAY(
         SELECT coalesce((SELECT v FROM jsonb_array_elements(visible->'columns') v WHERE v->>'name' = c.name), '{"required": false, "default": "none"}')
             || jsonb_build_object('name', c.name, 'type', coalesce(
                    (SELECT __SCHEMA__.__PREFIX___kafka_base_type(t.oid, -1) FROM pg_type t

@@ -16,6 +16,9 @@ use crate::{capture, sink};
 pub(crate) const FIRST_RETRY: Duration = Duration::from_millis(100);
 pub(crate) const LONGEST_RETRY: Duration = Duration::from_secs(4);
 
+/// A lock timeout or a similar error is reported when it has recurred for several seconds.
+const MAX_UNREPORTED_FAILURES: u32 = 6;
+
 pub(crate) type Result<T> = std::result::Result<T, ConnectorError>;
 
 /// The connectors that run in this process.
@@ -52,7 +55,8 @@ impl Workers {
     /// # Errors
     /// If the connectors cannot be listed.
     pub async fn reconcile(&self, is_assigned: impl Fn(&str) -> bool) -> std::result::Result<(), StoreError> {
-        let mut assigned = self.context.store.connectors.active().await?;
+        let store = &self.context.store;
+        let mut assigned = if store.cluster.has_connectors() { store.connectors.active().await? } else { Vec::new() };
         assigned.retain(|(_, name)| is_assigned(name));
         let mut tasks = self.tasks.lock().unwrap_or_else(PoisonError::into_inner);
         let mut previous = std::mem::take(&mut *tasks);
@@ -72,23 +76,24 @@ impl Context {
     /// Ends when the connector is paused or removed.
     async fn run(self, id: i64, name: String) {
         info!(connector = name, "connector started");
-        let mut backoff = Backoff::new(FIRST_RETRY, LONGEST_RETRY);
+        let (mut backoff, mut failures) = (Backoff::new(FIRST_RETRY, LONGEST_RETRY), 0);
         loop {
             let started = tokio::time::Instant::now();
             let error = match self.store.connectors.load(id).await {
                 Ok(None) => return,
-                Ok(Some(connector)) => self.run_until_error(connector).await,
+                Ok(Some(connector)) => self.run_until_error(connector, failures).await,
                 Err(error) => error.into(),
             };
             debug!(connector = name, %error, "reloading a connector");
-            if started.elapsed() > LONGEST_RETRY {
-                backoff = Backoff::new(FIRST_RETRY, LONGEST_RETRY);
+            failures += 1;
+            if started.elapsed() > LONGEST_RETRY || matches!(error, ConnectorError::Changed) {
+                (backoff, failures) = (Backoff::new(FIRST_RETRY, LONGEST_RETRY), 0);
             }
             sleep(if matches!(error, ConnectorError::Changed) { FIRST_RETRY } else { backoff.next_delay() }).await;
         }
     }
 
-    async fn run_until_error(&self, mut connector: Connector) -> ConnectorError {
+    async fn run_until_error(&self, mut connector: Connector, earlier_failures: u32) -> ConnectorError {
         let Err(error) = match connector.denial.clone() {
             Some(denial) => Err(ConnectorError::Failed(denial)),
             None if connector.is_sink => Box::pin(sink::run(self, &mut connector)).await,
@@ -96,7 +101,7 @@ impl Context {
         };
         let is_transient = match &error {
             ConnectorError::Changed => true,
-            ConnectorError::Store(error) => error.passes_by_itself(),
+            ConnectorError::Store(error) => error.passes_by_itself() && earlier_failures < MAX_UNREPORTED_FAILURES,
             ConnectorError::Row { .. } | ConnectorError::Failed(_) => false,
         };
         if !is_transient {

@@ -88,7 +88,11 @@ impl AvroSchema {
     }
 
     pub(crate) fn decode(&self, payload: &[u8]) -> Result<String, InvalidPayload> {
-        decode::decode(self, payload).map_err(|error| error.into_invalid("decode the Avro data"))
+        self.decode_as(payload, false)
+    }
+
+    pub(crate) fn decode_as(&self, payload: &[u8], uses_base64: bool) -> Result<String, InvalidPayload> {
+        decode::decode(self, payload, uses_base64).map_err(|error| error.into_invalid("decode the Avro data"))
     }
 
     pub(crate) fn encode(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {

@@ -172,6 +172,17 @@ impl Schema {
         dispatch!(self, schema => schema.decode(payload))
     }
 
+    /// Like [`decode`](Self::decode), but Avro's bytes become Base64, as Protobuf's do.
+    ///
+    /// # Errors
+    /// As for [`decode`](Self::decode).
+    pub fn decode_with_base64(&self, payload: &[u8]) -> Result<String, InvalidPayload> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.decode_as(payload, true),
+            _ => self.decode(payload),
+        }
+    }
+
     /// Converts JSON text to the bytes that follow the schema ID. For Protobuf, the value is an instance of the first
     /// message of the file. This is the inverse of [`decode`](Self::decode).
     ///

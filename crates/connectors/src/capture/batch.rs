@@ -17,6 +17,9 @@ use crate::{
 const DEFAULT_MAX_RECORD_BYTES: usize = 32 << 20;
 /// Bounds the memory of [`Converter::held_keys`].
 const MAX_HELD_KEYS: usize = 50_000;
+const MAX_PUBLISHED_KEYS: usize = 200_000;
+/// Longer keys are not remembered as published.
+const MAX_KEY_BYTES: usize = 100;
 
 /// The state that lasts as long as the cursor.
 #[derive(Default)]
@@ -25,6 +28,8 @@ pub(super) struct Converter {
     pub(super) encoders: HashMap<String, Encoder>,
     /// The keys with a change that cannot be published. Their later changes wait.
     held_keys: HashSet<String>,
+    /// While a snapshot runs, the keys with a published change, each after its layout's hash. They need no read event.
+    pub(super) published_keys: Option<HashSet<String>>,
 }
 
 struct Batch<'b> {
@@ -118,13 +123,30 @@ impl Converter {
             }
             _ => {}
         }
+        let qualified_keys = || keys().into_iter().map(|key| encoder.layout_hash.clone() + &key);
+        if let Some(published) = self.published_keys.as_ref().filter(|keys| change.id == 0 && !keys.is_empty())
+            && qualified_keys().any(|key| published.contains(&key))
+        {
+            return Ok(Outcome::Passed);
+        }
         if !self.held_keys.is_empty() && keys().iter().any(|key| self.held_keys.contains(key)) {
             self.held_keys.extend(keys());
             return Ok(Outcome::Passed);
         }
-        let records = if change.is_partial { Err("the row is too large".to_owned()) } else { encoder.encode(&event) };
+        let records = if change.is_partial {
+            Err("the row is too large, or has a character that UTF-8 lacks".to_owned())
+        } else {
+            encoder.encode(&event)
+        };
         match records.and_then(|records| batch.push(records)) {
-            Ok(()) => Ok(Outcome::Published),
+            Ok(()) => {
+                if let Some(keys) =
+                    self.published_keys.as_mut().filter(|keys| change.id > 0 && keys.len() < MAX_PUBLISHED_KEYS)
+                {
+                    keys.extend(qualified_keys().filter(|key| key.len() <= MAX_KEY_BYTES));
+                }
+                Ok(Outcome::Published)
+            }
             Err(error) if self.held_keys.len() >= MAX_HELD_KEYS => {
                 Err(ConnectorError::Failed(format!("the changes of {MAX_HELD_KEYS} keys cannot be published: {error}")))
             }

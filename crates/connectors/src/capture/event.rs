@@ -12,7 +12,7 @@ use super::{
     schema,
 };
 use crate::{
-    layout::{ColumnDefault, Layout, avro_name},
+    layout::{ColumnDefault, Kind, Layout, Type, avro_name},
     literal::Field,
 };
 
@@ -42,6 +42,7 @@ pub(super) enum Framing {
 }
 
 pub(super) struct Encoder {
+    pub(super) layout_hash: String,
     layout: Layout,
     format: Format,
     /// The position of each column, and its name as the start of a JSON member.
@@ -88,6 +89,7 @@ impl Encoder {
                 .map(Value::from);
         let version = env!("CARGO_PKG_VERSION");
         let mut encoder = Self {
+            layout_hash: hash.to_owned(),
             format: *format,
             key: key.into_iter().map(member).collect(),
             value: (0..layout.columns.len()).filter(is_published).map(member).collect(),
@@ -110,6 +112,15 @@ impl Encoder {
 
     pub(super) fn has_key(&self) -> bool {
         !self.key.is_empty()
+    }
+
+    /// The names and types of the key's columns. Integers of any size give the same JSON.
+    pub(super) fn key_definition(&self) -> Vec<(String, Type)> {
+        let definition = self.key.iter().map(|(position, name)| match self.layout.columns[*position].data_type {
+            Type { kind: Kind::Int16 | Kind::Int32, is_array } => (name.clone(), Type { kind: Kind::Int64, is_array }),
+            data_type => (name.clone(), data_type),
+        });
+        definition.collect()
     }
 
     /// Of the key and of the value.

@@ -13,7 +13,7 @@ use super::{
     event::{Encoder, Format, Framing, Options},
 };
 use crate::{
-    layout::Layout,
+    layout::{Layout, Type},
     workers::{Context, Result, registry_error},
 };
 
@@ -24,6 +24,7 @@ const IDLE_TIME_PER_POLL: u32 = 50;
 /// Small batches cost more per change, so the publisher rests for a multiple of the time that one took.
 const REST_FACTOR: u32 = 4;
 const LONGEST_REST: Duration = Duration::from_millis(50);
+const MAX_ENCODERS: usize = 200;
 const TRACKING_INTERVAL: Duration = Duration::from_secs(10);
 const SNAPSHOT_RETRY: Duration = Duration::from_secs(1);
 
@@ -38,6 +39,8 @@ struct Publisher<'p> {
     snapshot_due: Instant,
     snapshot_error: Option<String>,
     warning: Option<String>,
+    /// Of the latest layout.
+    key_definition: Option<Vec<(String, Type)>>,
     active_at: Instant,
 }
 
@@ -54,6 +57,7 @@ pub(crate) async fn run(context: &Context, connector: &mut Connector) -> Result<
         snapshot_due: Instant::now(),
         snapshot_error: None,
         warning: None,
+        key_definition: None,
         active_at: Instant::now(),
     };
     let (mut tracking_due, mut pause) = (Instant::now(), SHORTEST_POLL);
@@ -96,12 +100,17 @@ impl Publisher<'_> {
             }
             return Ok((self.active_at.elapsed() / IDLE_TIME_PER_POLL).clamp(SHORTEST_POLL, LONGEST_POLL));
         }
+        if self.converter.encoders.len() > MAX_ENCODERS {
+            self.converter.encoders.clear();
+        }
         self.prepare_encoders(&mut read).await?;
         self.is_caught_up = read.cut_at.is_none();
         let chunk = chunk.filter(|_| self.is_caught_up);
         if let Some(chunk) = &chunk {
             self.prepare_encoder(&chunk.layout).await?;
         }
+        let published_keys = &mut self.converter.published_keys;
+        *published_keys = self.connector.snapshot_rows.map(|_| published_keys.take().unwrap_or_default());
         let has_more = chunk.is_some() || !self.is_caught_up;
         let (mut converter, changes) = (std::mem::take(&mut self.converter), std::mem::take(&mut read.changes));
         let is_first = self.connector.snapshot_rows == Some(0);
@@ -161,7 +170,7 @@ impl Publisher<'_> {
         if self.converter.encoders.contains_key(staged) {
             return Ok(());
         }
-        let (hash, json) = self.context.store.connectors.resolve_layout(staged).await?;
+        let (hash, json) = self.context.store.connectors.resolve_layout(self.connector, staged).await?;
         let mut encoder = Encoder::new(Layout::parse(&json)?, &hash, &self.options, self.connector);
         if self.options.format == Format::Avro {
             let [key, value] = encoder.avro_schemas(&self.connector.topic);
@@ -174,6 +183,10 @@ impl Publisher<'_> {
             let columns = encoder.missing_columns.join(", ");
             self.warning =
                 Some(format!("the table no longer has the chosen columns {columns}; call capture with the new names"));
+        }
+        let key = encoder.key_definition();
+        if self.key_definition.replace(key.clone()).is_some_and(|previous| previous != key) {
+            self.warning = Some("the primary key has changed, so earlier records have other keys".to_owned());
         }
         self.converter.encoders.insert(staged.to_owned(), encoder);
         Ok(())

@@ -23,7 +23,7 @@ pub(super) enum Dialect {
     Plain,
     /// As Kafka Connect's JSON converter does: decimals and bytes in Base64, and times as numbers.
     Connect,
-    /// Decoded Avro: decimals as text, bytes as characters, and times as numbers.
+    /// Decoded Avro: decimals as text, bytes in Base64, and times as numbers.
     Avro,
 }
 
@@ -74,15 +74,17 @@ impl Conversion {
         match json.as_bytes().first()? {
             b'"' => self.string(json, source),
             _ if target == Kind::Json => Some(json.to_owned()),
+            _ if target == Kind::Bytes => None,
             b'{' => self.object(json, source),
             b't' | b'f' if matches!(target, Kind::Bits { .. }) => Some(u8::from(json == "true").to_string()),
             b't' | b'f' | b'[' => Some(json.to_owned()),
-            _ if matches!(target, Kind::Int16 | Kind::Int32 | Kind::Int64) => Some(
-                json.split_once('.')
-                    .filter(|(_, zeros)| zeros.bytes().all(|digit| digit == b'0'))
-                    .map_or(json, |(whole, _)| whole)
-                    .to_owned(),
-            ),
+            _ if matches!(target, Kind::Int16 | Kind::Int32 | Kind::Int64) => Some(without_zero_fraction(json)),
+            // The unit of the number is unknown.
+            _ if matches!(target, Kind::Date | Kind::Timestamp { .. } | Kind::TimestampTz)
+                && !matches!(source, Kind::Date | Kind::Timestamp { .. }) =>
+            {
+                None
+            }
             _ => number(json, source),
         }
     }
@@ -91,8 +93,8 @@ impl Conversion {
         let (text, target) = (serde_json::from_str::<String>(json).ok()?, self.target.kind);
         if self.is_base64_decimal(&text, source) {
             return match source {
-                Kind::Decimal { scale, .. } => decimal::format(&self.bytes(&text)?, scale),
-                _ => decimal::format(&self.bytes(&text)?, 2),
+                Kind::Decimal { scale, .. } => decimal::format(&STANDARD.decode(&text).ok()?, scale),
+                _ => decimal::format(&STANDARD.decode(&text).ok()?, 2),
             };
         }
         Some(match (source, target) {
@@ -102,15 +104,16 @@ impl Conversion {
                 } else {
                     length.filter(|_| !is_varying)
                 };
-                bits(&self.bytes(&text)?, length)?
+                bits(&STANDARD.decode(&text).ok()?, length)?
             }
             (_, Kind::Bytes) if self.source.is_none() && text.starts_with("\\x") => text,
-            (Kind::Bytes, _) => format!("\\x{}", hex::encode(self.bytes(&text)?)),
-            (_, Kind::Bytes) if self.source.is_none() => format!("\\x{}", hex::encode(self.bytes(&text)?)),
+            (Kind::Bytes, _) => format!("\\x{}", hex::encode(STANDARD.decode(&text).ok()?)),
+            (_, Kind::Bytes) if self.source.is_none() => format!("\\x{}", hex::encode(STANDARD.decode(&text).ok()?)),
             (_, Kind::Bytes) => format!("\\x{}", hex::encode(text)),
             (Kind::Json | Kind::Hstore, Kind::Hstore) => hstore(&text)?,
             (Kind::Json | Kind::Hstore, _) => text,
             (_, Kind::Json) => json.to_owned(),
+            (_, Kind::Int16 | Kind::Int32 | Kind::Int64) => without_zero_fraction(&text),
             (Kind::TimestampTz, _) => temporal::from_zoned_timestamp(&text).unwrap_or(text),
             _ => text,
         })
@@ -128,18 +131,18 @@ impl Conversion {
         }
         let is_plain_text = self.target.kind == Kind::Text && !matches!(source, Kind::Numeric | Kind::Point);
         match serde_json::from_str(json) {
-            Ok(Structure::Decimal { scale, value }) if !is_plain_text => decimal::format(&self.bytes(&value)?, scale),
+            Ok(Structure::Decimal { scale, value }) if !is_plain_text => {
+                decimal::format(&STANDARD.decode(&value).ok()?, scale)
+            }
             Ok(Structure::Point { x, y }) if !is_plain_text => Some(format!("({x:e},{y:e})")),
             _ => Some(json.to_owned()),
         }
     }
+}
 
-    fn bytes(self, text: &str) -> Option<Vec<u8>> {
-        match self.dialect {
-            Dialect::Avro => text.chars().map(|character| u8::try_from(character).ok()).collect(),
-            _ => STANDARD.decode(text).ok(),
-        }
-    }
+fn without_zero_fraction(number: &str) -> String {
+    let split = number.split_once('.').filter(|(_, fraction)| fraction.bytes().all(|digit| digit == b'0'));
+    split.map_or(number, |(whole, _)| whole).to_owned()
 }
 
 fn number(json: &str, source: Kind) -> Option<String> {

@@ -251,7 +251,12 @@ impl Consumer<'_> {
             } else if let (Some(_), Some(Item { partition, changes: Err(Unfit::Invalid(reason)), .. })) =
                 (unfit, slice.first())
             {
-                self.stop(*partition, reason.clone());
+                let missing = self
+                    .options
+                    .dead_letter_topic
+                    .iter()
+                    .map(|name| format!("; dead-letter topic {name} does not exist"));
+                self.stop(*partition, reason.clone() + &String::from_iter(missing));
                 stopped.insert(*partition);
                 slices.push_front(slice);
                 continue;

@@ -86,7 +86,7 @@ impl Schemas {
         };
         let (schema, types) = self.registered.get(&id).ok_or(Unfit::Needs(Lookup::Schema(id, part)))?.clone()?;
         let text = schema
-            .decode(&payload.bytes())
+            .decode_with_base64(&payload.bytes())
             .map_err(|error| format!("cannot decode the {} with schema {id}: {error}", part.name()))?;
         Ok(Some(match schema.format() {
             Format::Avro => Document { text: text.into(), dialect: Dialect::Avro, types: Some(types) },

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use serde::Serialize;
 
 use super::row::{Cell, RowChange, Table};
-use crate::layout::ColumnDefault;
+use crate::layout::{ColumnDefault, Kind};
 
 #[derive(Serialize)]
 struct Request<'r> {
@@ -39,6 +39,19 @@ fn key_of<'r>(table: &Table, change: &'r RowChange) -> Option<Vec<&'r str>> {
     table.key.iter().map(value).collect::<Option<_>>().filter(|_| !table.key.is_empty())
 }
 
+/// Whether any other text is another key, which is not so for `2.5` and `2.50`, or under a case-insensitive collation.
+fn has_canonical_key(table: &Table, change: &RowChange) -> bool {
+    table.key.iter().all(|position| match (table.layout.columns[*position].data_type.kind, &change.cells[*position]) {
+        (Kind::Int16 | Kind::Int32 | Kind::Int64, Cell::Value(Some(text))) => {
+            text.starts_with(|c| matches!(c, '1'..='9')) && text.bytes().all(|byte| byte.is_ascii_digit())
+        }
+        (Kind::Uuid, Cell::Value(Some(text))) => {
+            text.split('-').map(str::len).eq([8, 4, 4, 4, 12]) && !text.contains(|c: char| c.is_ascii_uppercase())
+        }
+        _ => false,
+    })
+}
+
 /// One statement cannot update a row twice.
 fn in_order<'r>(table: &'r Table, changes: &[&'r RowChange]) -> Vec<Step<'r>> {
     let (mut steps, mut keys) = (Vec::<Step<'r>>::new(), HashSet::new());
@@ -62,8 +75,12 @@ fn last_of_each_key<'r>(table: &'r Table, changes: &[&'r RowChange]) -> Vec<Step
         changes.iter().enumerate().map(|(index, change)| (key_of(table, change), index)).collect();
     let mut indexes = Vec::from_iter(last.into_values());
     indexes.sort_unstable();
+    let changes = Vec::from_iter(indexes.into_iter().map(|index| changes[index]));
+    if !changes.iter().all(|change| has_canonical_key(table, change)) {
+        return in_order(table, &changes);
+    }
     let mut steps = Vec::<Step<'r>>::new();
-    for change in indexes.into_iter().map(|index| changes[index]) {
+    for change in changes {
         match steps.iter_mut().find(|step| step.accepts(change)) {
             Some(step) => step.push(change),
             None => steps.push(Step::new(table, change)),

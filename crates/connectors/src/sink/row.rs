@@ -153,7 +153,9 @@ impl Table {
         match matched {
             _ if has_value_column => {}
             None => {
-                return Err("the value is not a JSON object, an Avro record or a Protobuf message".to_owned().into());
+                let cause = serde_json::from_str::<Members<'_>>(&value.text).err().map(|error| error.to_string());
+                let problem = "the value is not a JSON object, an Avro record or a Protobuf message";
+                return Err(format!("{problem}: {}", cause.unwrap_or_else(|| "the event has no row".to_owned())).into());
             }
             Some(0) if self.parts.is_empty() => return Err("no field of the value matches a column".to_owned().into()),
             Some(_) => {}
@@ -242,8 +244,15 @@ impl Table {
         }
         let column = &self.layout.columns[position];
         let text = Conversion { dialect, source, target: column.data_type }.apply(json);
+        let hint = match column.data_type.kind {
+            Kind::Bytes => "; bytes must be a string in Base64, or in hexadecimal after \\x",
+            Kind::Date | Kind::Timestamp { .. } | Kind::TimestampTz => {
+                "; a number needs a schema with its unit, so use ISO 8601"
+            }
+            _ => "",
+        };
         let text =
-            text.ok_or_else(|| format!("the value for column {} cannot be converted to its type", column.name))?;
+            text.ok_or_else(|| format!("the value for column {} cannot be converted to its type{hint}", column.name))?;
         if text.as_ref().is_some_and(|text| text.contains('\0')) {
             return Err(format!(
                 "the value for column {} contains a NUL character, which PostgreSQL cannot store",

@@ -2,6 +2,8 @@
 //!
 //! Every value adds to the output, so its size limit also bounds the time for values that occupy no bytes.
 
+use base64::{Engine, engine::general_purpose::STANDARD};
+
 use super::{
     AvroSchema, logical,
     reader::{Blocks, Problem, Reader},
@@ -13,10 +15,12 @@ struct Decoder<'a> {
     types: &'a Types,
     reader: Reader<'a>,
     out: Output,
+    uses_base64: bool,
 }
 
-pub(super) fn decode(schema: &AvroSchema, payload: &[u8]) -> Result<String> {
-    let mut decoder = Decoder { types: &schema.types, reader: Reader::new(payload), out: Output::default() };
+pub(super) fn decode(schema: &AvroSchema, payload: &[u8], uses_base64: bool) -> Result<String> {
+    let mut decoder =
+        Decoder { types: &schema.types, reader: Reader::new(payload), out: Output::default(), uses_base64 };
     if schema.is_raw_bytes() {
         decoder.bytes(&schema.types[schema.root], payload)?;
     } else {
@@ -64,6 +68,7 @@ impl Decoder<'_> {
         check_size(bytes.len())?;
         self.out.scalar(match of.decimal {
             Some(decimal) => logical::format_decimal(bytes, decimal)?,
+            None if self.uses_base64 => STANDARD.encode(bytes),
             None => bytes.iter().copied().map(char::from).collect(),
         })
     }

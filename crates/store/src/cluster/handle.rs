@@ -1,5 +1,8 @@
 use std::{
-    sync::{Arc, atomic::AtomicI32},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicI32},
+    },
     time::Duration,
 };
 
@@ -20,6 +23,7 @@ pub(super) struct State {
     pub(super) last_seen: LastSeen,
     /// The recovery epoch of this process's last heartbeat; -1 before the first.
     pub(super) heartbeat_epoch: AtomicI32,
+    pub(super) has_connectors: AtomicBool,
     pub(super) channel: Channel,
     pub(super) cluster_id: OnceCell<String>,
     pub(super) statements: ClusterStatements,
@@ -31,6 +35,7 @@ impl Cluster {
         let state = State {
             last_seen: LastSeen::default(),
             heartbeat_epoch: AtomicI32::new(-1),
+            has_connectors: AtomicBool::new(false),
             channel,
             cluster_id: OnceCell::new(),
             statements: ClusterStatements::new(db.tables()),

@@ -102,6 +102,8 @@ impl Cluster {
         drop(connection);
         self.recovery.acknowledge(recovery_epoch, |acknowledged| acknowledged.registration(node.instance))?;
         let mut seen = ClusterSnapshot::read(&rows)?;
+        let has_connectors = rows.first().map(|row| row.try_get("has_connectors")).transpose()?;
+        self.state.has_connectors.store(has_connectors == Some(true), Ordering::Relaxed);
         if (0..recovery_epoch).contains(&self.state.heartbeat_epoch.load(Ordering::Relaxed)) {
             seen = self.extend_leaders(lease).await?;
         }
@@ -116,6 +118,11 @@ impl Cluster {
                 node.node_id
             ))),
         }
+    }
+
+    /// Whether a capture or a sink existed at the last heartbeat.
+    pub fn has_connectors(&self) -> bool {
+        self.state.has_connectors.load(Ordering::Relaxed)
     }
 
     /// All gateways whose last heartbeat is younger than `lease` and a quarter of it, by node id.

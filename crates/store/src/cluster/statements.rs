@@ -34,7 +34,8 @@ statements! {
             cluster_and_nodes = CLUSTER_AND_NODES;
 
     /// ($1 lease, $2 node id, $3 host, $4 port, $5 rack, $6 instance, $7 listeners, $8 recovery epoch, $9 version) →
-    /// leader_epoch, leaders, recovery_epoch, and the nodes. A recovery needs the restored nodes, so none is written while one is due.
+    /// leader_epoch, leaders, recovery_epoch, has_connectors, and the nodes. A recovery needs the restored nodes, so none is
+    /// written while one is due.
     heartbeat_node: "WITH asynchronously AS MATERIALIZED (SELECT set_config('synchronous_commit', 'off', true)), \
           me AS (INSERT INTO {kafka_node} AS n (node_id, host, port, rack, instance, listeners, gateway_version, version_instance) \
             SELECT $2, $3, $4, $5, $6, $7, $9, $6 FROM asynchronously WHERE {kafka_recovery_epoch}() = $8 \
@@ -46,7 +47,7 @@ statements! {
             RETURNING {node_columns}), \
           nodes AS (SELECT *, true AS is_live FROM me \
             UNION ALL {live_or_leading} AND node_id NOT IN (SELECT node_id FROM me)) \
-        {cluster_and_nodes}";
+        SELECT s.*, EXISTS (SELECT FROM {kafka_connector}) AS has_connectors FROM ({cluster_and_nodes}) s ORDER BY s.node_id";
 
     /// ($1 lease) → the same.
     nodes: "WITH nodes AS ({live_or_leading}) {cluster_and_nodes}";

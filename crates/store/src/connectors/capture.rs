@@ -153,14 +153,18 @@ impl Connectors {
     ///
     /// # Errors
     /// If the layout of a hash was deleted, or a statement fails.
-    pub async fn resolve_layout(&self, staged: &str) -> Result<(String, String), ConnectorError> {
+    pub async fn resolve_layout(
+        &self,
+        connector: &Connector,
+        staged: &str,
+    ) -> Result<(String, String), ConnectorError> {
         if !staged.starts_with('{') {
             let missing = || ConnectorError::Failed(format!("layout {staged} was deleted from kafka_table_layout"));
             return Ok((staged.to_owned(), self.find_layout(staged).await?.ok_or_else(missing)?));
         }
         let mut connection = self.db.acquire_for_coordination().await?;
-        let row = self.statements.store_layout().bind(staged).fetch_one(&mut *connection).await?;
-        Ok((row.try_get("hash")?, staged.to_owned()))
+        let row = self.statements.store_layout().bind(staged).bind(connector.id).fetch_one(&mut *connection).await?;
+        Ok((row.try_get("hash")?, row.try_get("layout")?))
     }
 
     /// The next chunk of the snapshot, or `None` if there is none to read.

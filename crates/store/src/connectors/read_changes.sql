@@ -6,10 +6,12 @@ SELECT (SELECT version FROM {kafka_connector} WHERE id = $1) AS version, {kafka_
        NULL::boolean AS is_partial, NULL::text AS layout, NULL::text AS old_row, NULL::text AS new_row, NULL::text AS error, NULL::bigint AS bytes
 UNION ALL
 SELECT NULL, NULL, NULL, NULL, c.id, c.transaction_id::text::bigint, (date_part('epoch', c.changed_at) * 1000000)::bigint, c.operation,
-       c.is_partial OR c.bytes > $7, c.layout,
-       CASE WHEN c.bytes > $7 THEN substr(c.old_row, 1, {ROW_PREFIX_LENGTH}) ELSE c.old_row END,
-       CASE WHEN c.bytes > $7 THEN substr(c.new_row, 1, {ROW_PREFIX_LENGTH}) ELSE c.new_row END, c.error, c.bytes
-  FROM (SELECT s.*, sum(s.bytes) OVER (ORDER BY s.id ROWS UNBOUNDED PRECEDING) AS total
+       c.is_partial OR c.is_cut, c.layout,
+       CASE WHEN c.is_cut THEN {kafka_convertible_row}(substr(c.old_row, 1, {ROW_PREFIX_LENGTH})) ELSE c.old_row END,
+       CASE WHEN c.is_cut THEN {kafka_convertible_row}(substr(c.new_row, 1, {ROW_PREFIX_LENGTH})) ELSE c.new_row END, c.error, c.bytes
+  FROM (SELECT s.*, sum(s.bytes) OVER (ORDER BY s.id ROWS UNBOUNDED PRECEDING) AS total,
+               s.bytes > $7 OR (SELECT getdatabaseencoding() <> 'UTF8')
+                   AND {kafka_convertible_row}(concat(s.old_row, s.new_row)) <> concat(s.old_row, s.new_row) AS is_cut
           FROM (SELECT s.*, coalesce(octet_length(s.old_row), 0)::bigint + coalesce(octet_length(s.new_row), 0) AS bytes FROM {kafka_change} s
                  WHERE s.connector_id = $1 AND s.id > (SELECT least($2, min(t.after_id)) FROM unnest($3::bigint[], $4::bigint[]) t(id, after_id)
                                                         WHERE pg_visible_in_snapshot(t.id::text::xid8, pg_current_snapshot()))

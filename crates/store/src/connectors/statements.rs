@@ -29,7 +29,10 @@ statements! {
         FROM {kafka_connector} c JOIN {kafka_connector_access} a ON a.id = c.id WHERE c.id = $1 AND NOT c.is_paused";
 
     /// ($1 connector).
-    track_table: "UPDATE {kafka_connector} c SET (table_id, table_schema, table_name) = (t.oid, n.nspname, t.relname) \
+    track_table: "UPDATE {kafka_connector} c SET (table_id, table_schema, table_name) = (t.oid, n.nspname, t.relname), \
+          warning = coalesce((SELECT format('the captured table was renamed, and the new table %s is not captured', o.oid::regclass) \
+            FROM pg_class o JOIN pg_namespace s ON s.oid = o.relnamespace \
+            WHERE o.relname = c.table_name::name AND s.nspname = c.table_schema::name AND o.relkind IN ('r', 'p') AND o.oid <> t.oid), c.warning) \
         FROM {kafka_connector_access} a, pg_class t, pg_namespace n \
         WHERE c.id = $1 AND a.id = $1 AND t.oid = a.table_id AND n.oid = t.relnamespace \
           AND (c.table_id, c.table_schema, c.table_name) <> (t.oid, n.nspname::text, t.relname::text) \
@@ -67,9 +70,12 @@ statements! {
     /// ($1 hash) → layout.
     find_layout: "SELECT layout FROM {kafka_table_layout} WHERE hash = $1";
 
-    /// ($1 layout) → hash.
-    store_layout: "WITH stored AS (INSERT INTO {kafka_table_layout} VALUES ({kafka_layout_hash}($1), $1) ON CONFLICT DO NOTHING) \
-        SELECT {kafka_layout_hash}($1) AS hash";
+    /// ($1 layout, $2 connector) → hash, layout. An unknown key becomes the table's current one.
+    store_layout: "WITH complete AS (SELECT CASE jsonb_typeof($1::text::jsonb->'key') WHEN 'array' THEN $1 \
+            ELSE jsonb_set($1::jsonb, ARRAY['key'], coalesce((SELECT {kafka_layout_of_table}(table_id)->'key' \
+              FROM {kafka_connector_access} WHERE id = $2), '[]'))::text END AS layout), \
+          stored AS (INSERT INTO {kafka_table_layout} SELECT {kafka_layout_hash}(layout), layout FROM complete ON CONFLICT DO NOTHING) \
+        SELECT {kafka_layout_hash}(layout) AS hash, layout FROM complete";
 
     /// ($1 connector, $2 IDs). Fails unless it deletes all of them.
     delete_changes: "WITH deleted AS (DELETE FROM {kafka_change} WHERE connector_id = $1 AND id = ANY ($2) RETURNING 1) \
@@ -105,9 +111,9 @@ statements! {
         INSERT INTO {consumer_offset} (consumer_group, topic_id, partition_id) \
         SELECT name, $3, generate_series($4::int, $5 - 1) FROM sink ON CONFLICT DO NOTHING";
 
-    /// ($1 connector) → layout, has_triggers; no row if the table does not exist.
+    /// ($1 connector) → layout, has_triggers; no row if the table does not exist. Reading its key locks the table.
     sink_table: "SELECT {kafka_layout_of_table}(table_id)::text AS layout, has_triggers FROM {kafka_connector_access} \
-        WHERE id = $1 AND table_id IS NOT NULL";
+        WHERE id = $1 AND table_id IS NOT NULL AND {kafka_limit_lock_wait}(100)";
 
     /// ($1 group, $2 topic, $3 partitions in ascending order, $4 expected offsets, $5 new offsets). Fails if one differs.
     move_offsets: "WITH moved AS (UPDATE {consumer_offset} SET offset_value = ($5::bigint[])[array_position($3, partition_id)] \

@@ -206,6 +206,7 @@ tables! {
     kafka_change,
     kafka_change_id_seq,
     kafka_table_layout,
+    kafka_convertible_row,
     kafka_layout_hash,
     kafka_layout_of_table,
     kafka_run_as_creator,

@@ -215,3 +215,61 @@ async fn a_table_without_a_key_has_no_keys_or_tombstones() {
     assert_eq!(test.events("t").await, ["r {v:a}", "r {v:a}", "c {v:null}", "d {v:null}"]);
     assert!(test.records("t").iter().all(|record| record.key().is_none()));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_old_snapshot_uses_a_newer_primary_key() {
+    for (identity, migration) in [
+        ("DEFAULT", "ALTER TABLE t ADD PRIMARY KEY (id)"),
+        ("FULL, ADD PRIMARY KEY (id)", "ALTER TABLE t ALTER id TYPE bigint"),
+    ] {
+        let table = format!(
+            "CREATE TABLE t (id int NOT NULL, new int); CREATE INDEX ON t (new); ALTER TABLE t REPLICA IDENTITY {identity};"
+        );
+        let mut test = Fixture::start(&[&table, CAPTURE].concat()).await;
+        let mut old = test.session().await;
+        old.run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1").await;
+        test.sql.settle().await;
+        test.sql.run(migration).await;
+        old.run("INSERT INTO t VALUES (1); COMMIT; INSERT INTO t VALUES (2)").await;
+        test.sql.settle().await;
+        assert_eq!(Vec::from_iter(test.records("t").iter().map(|record| json(record.key())["id"].clone())), [1, 2]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_row_that_is_not_utf8_holds_back_only_its_key() {
+    for (encoding, valid) in [("WIN1252", "\\xe9"), ("SQL_ASCII", "\\xc3a9")] {
+        let database = TestDatabase::with_encoding(encoding).await;
+        let row = |id: i32, bytes: &str| format!("INSERT INTO t VALUES ({id}, convert_from('{bytes}', '{encoding}'));");
+        let setup = [TABLE, &row(1, "\\x81"), &row(2, valid), CAPTURE].concat();
+        let mut test = Fixture::on(TestGateway::start_on(database, options).await, &setup).await;
+        test.sql.wait("held FROM @connectors", "1").await;
+        test.sql.run(&[&row(3, "\\x81"), &row(4, valid), "DELETE FROM t WHERE id = 1"].concat()).await;
+        test.sql.wait("(records, backlog, (SELECT count(*) FROM @kafka_outbox)) FROM @connectors", "(2,3,0)").await;
+        assert_eq!(test.published_events("t"), ["r {id:2,v:é}", "c {id:4,v:é}"]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_snapshot_omits_changed_rows_and_survives_a_renamed_key_label() {
+    let mut test = Fixture::start(&format!(
+        "CREATE TYPE region AS ENUM ('eu'); CREATE TABLE t (region region, id int, v int, PRIMARY KEY (region, id)); \
+         INSERT INTO t SELECT 'eu', generate_series(1, 2500); {CAPTURE} UPDATE t SET v = 1 WHERE id = 2500; \
+         UPDATE @kafka_connector SET snapshot_position = jsonb_build_object('key', 'region public.region -, id integer -', \
+            'until', ARRAY['renamed', '1'])"
+    ))
+    .await;
+    let events = test.events("t").await;
+    assert_eq!((events.len(), &events[0][..1]), (2500, "u"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn changes_that_make_a_topic_incomplete_are_reported() {
+    let mut test = captured().await;
+    test.sql.run("INSERT INTO t VALUES (1); ALTER TABLE t ALTER id TYPE text; DELETE FROM t").await;
+    test.sql.wait("warning LIKE 'the primary key has changed%' FROM @connectors", "true").await;
+    test.sql.run("ALTER TABLE t RENAME TO u; CREATE TABLE t (LIKE u); SELECT @resume_connector('t')").await;
+    test.sql.wait("warning LIKE '%new table%t is not captured' FROM @connectors", "true").await;
+    test.sql.run("CREATE TABLE child () INHERITS (u)").await;
+    test.sql.wait_for_error("child tables").await;
+}

@@ -35,6 +35,8 @@ async fn every_type_reaches_a_sink_in_every_format() {
             test.sql.assert_equal(&view("typed"), &view(&format!("\"{format}\""))).await;
         }
     }
+    test.sql.run("CREATE TABLE log (value jsonb); SELECT @sink('avro', 'log', value_column => 'value')").await;
+    test.sql.wait("min(value->'after'->>'bytes') FROM log WHERE value->'after'->'id' = '1'", "AP8Q").await;
     let first = |topic| {
         let records = test.records(topic);
         json(records.iter().find(|record| json(record.key()) == json!({"id": 1})).unwrap().payload())

@@ -104,3 +104,22 @@ async fn a_sinks_triggers_never_get_the_gateways_privileges() {
     assert_eq!(app.text("(count(*), bool_and(who = current_user)) FROM seen").await, "(9,t)");
     test.sql.settle().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_role_that_reads_all_data_cannot_forge_changes_and_its_own_are_in_order() {
+    let mut test = Fixture::start(
+        "CREATE TABLE t (id int PRIMARY KEY, v int); ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON t USING (true); \
+         CREATE FUNCTION bump() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN UPDATE t SET v = 2; RETURN NULL; END'; \
+         CREATE TRIGGER a AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION bump(); \
+         SELECT @capture('t', 't', snapshot => false, partitions => 1)",
+    )
+    .await;
+    let (role, mut app) = application(&mut test).await;
+    test.sql.run(&format!("GRANT pg_read_all_data TO {role}; GRANT ALL ON t TO {role}")).await;
+    let id = app.text("id FROM @kafka_connector").await;
+    app.run(&format!(
+        "SELECT queue_connectors.metadata_queue_stage_{id}('c', NULL, (9, 9)::t); INSERT INTO t VALUES (1, 1)"
+    ))
+    .await;
+    assert_eq!(test.events("t").await, ["c {id:1,v:1}", "u {id:1,v:1} {id:1,v:2}"]);
+}

@@ -119,3 +119,33 @@ async fn a_changed_key_keeps_its_unique_values_across_partitions() {
         test.sql.assert_equal("t", "copy").await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn equal_keys_with_different_texts_stay_in_order() {
+    let mut test =
+        Fixture::start("SELECT @create_topic('t', 1); CREATE TABLE t (id numeric(4,2) PRIMARY KEY, at timestamp)")
+            .await;
+    let later = r#"{"id": 3.0, "at": "2026-01-02T03:04:05+02:00"}"#;
+    test.produce("t", &[("", r#"{"id": 2.50}"#), ("2.5", ""), ("", r#"{"id": 3}"#), ("", later)]).await;
+    test.sql.run("SELECT @sink('t', 't')").await;
+    test.sql.settle().await;
+    test.sql.wait_for_rows("t", r#"(3.00,"2026-01-02 01:04:05")"#).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_locked_table_and_a_missing_dead_letter_topic_are_reported() {
+    let mut test = Fixture::start(&[SETUP, "SELECT @sink('t', 't', 'dlq')"].concat()).await;
+    let mut migration = test.session().await;
+    migration.run("BEGIN; LOCK t").await;
+    test.produce("t", &MIXED[..1]).await;
+    test.sql.wait_for_error("lock timeout").await;
+    migration.run("COMMIT").await;
+    test.sql.settle().await;
+
+    assert_eq!(
+        crate::console::Api::of(&test.gateway).send("DELETE /topic?name=dlq", &serde_json::Value::Null).status,
+        204
+    );
+    test.produce("t", &MIXED[1..2]).await;
+    test.sql.wait_for_error("dead-letter topic dlq does not exist").await;
+}

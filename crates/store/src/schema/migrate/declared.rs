@@ -185,7 +185,8 @@ fn statements(sql: &str) -> Vec<Statement> {
             continue;
         }
         let code = line.split_once("--").map_or(line, |(code, _)| code);
-        let end = code.find("AS $$").or_else(|| code.find(';'));
+        let is_unquoted = |at: &usize| code[..*at].matches('\'').count().is_multiple_of(2);
+        let end = code.find("AS $$").or_else(|| code.match_indices(';').map(|(at, _)| at).find(is_unquoted));
         text.push(&code[..end.unwrap_or(code.len())]);
         if let Some(end) = end {
             let quoted = start[end..].strip_prefix("AS $$").and_then(|quoted| quoted.split_once("$$"));

@@ -13,7 +13,8 @@ SELECT DISTINCT format('%s, line %s: %s', f.proname, c.lineno, concat_ws('; ', c
   FROM functions f
   LEFT JOIN triggers t ON t.tgfoid = f.oid
  CROSS JOIN plpgsql_check_function_tb(f.oid, coalesce(t.tgrelid, 0), fatal_errors => false, extra_warnings => true,
-                oldtable => t.tgoldtable, newtable => t.tgnewtable, anycompatibletype => 'text') c
+                oldtable => t.tgoldtable, newtable => t.tgnewtable, anycompatibletype => 'text',
+                anyelememttype => CASE WHEN f.proname ~ '(layout_of_type|store_change)$' THEN 'pg_class' ELSE 'int' END::regtype) c
  -- Advice on style has no SQLSTATE and differs between the extension's versions.
  WHERE (c.sqlstate <> '00000' OR c.message ~ '^(unused|never read|too many|too few) |shadows')
    -- PL/pgSQL treats a literal such as '{}' as text and converts it on assignment.
