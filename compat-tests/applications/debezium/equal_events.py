@@ -19,7 +19,8 @@ UPDATE typed SET id = 22 WHERE id = 12;
 DELETE FROM typed WHERE id = 13;
 INSERT INTO typed (id, exact, free, bits, some_bits, day, clock, zoned_clock, stamp, stamp_ms, instant, span) VALUES
     (31, 'NaN', 'NaN', B'0000000001', B'000000000101', 'infinity', '24:00', '01:02:03+00', '-infinity', 'infinity', 'infinity', '1 year'),
-    (32, 0, 10.500, B'0100000000', B'0', '-infinity', '01:02', '01:02:03.123456-01', '0044-03-15 BC', '-infinity', '2026-01-01Z', '-14 mons');
+    (32, 0, 10.500, B'0100000000', B'0', '-infinity', '01:02', '01:02:03.123456-01', '0044-03-15 BC', '-infinity',
+     '2026-01-01Z', '-14 mons');
 """
 SNAPSHOT_RECORDS, ALL_RECORDS = 4, 16
 #: The members of the envelope and of its source that are times, positions or the product's version.

@@ -39,7 +39,7 @@ use crate::{
 pub struct Store {
     pub log: Log,
     pub browser: Browser,
-    pub connectors: Connectors,
+    pub connectors: Arc<Connectors>,
     pub groups: Groups,
     pub offsets_topic: OffsetsTopic,
     pub queues: Queues,
@@ -104,7 +104,7 @@ impl Store {
             queue_upkeep: QueueUpkeep::new(db.clone(), log.clone(), locator.clone()),
             pending_dead_letters: PendingDeadLetters::new(db.clone()),
             redrive: Redrive::new(db.clone()),
-            connectors: Connectors::new(db.clone(), log.clone(), recovery.clone()),
+            connectors: Arc::new(Connectors::new(db.clone(), log.clone(), recovery.clone())),
             wake_ups: WakeUps::new(db.clone(), log.clone()),
             log,
             browser: Browser::new(db.clone(), locator.clone()),

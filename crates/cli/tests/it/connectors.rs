@@ -9,7 +9,7 @@ use crate::commands::{assert_fails, gateway, text};
 async fn connectors_are_listed_changed_and_checked() {
     let database = TestDatabase::new().await;
     let mut connection = database.connection().await;
-    let mut sql = async |sql: &'static str| drop(sqlx::raw_sql(sql).execute(&mut connection).await.unwrap());
+    let mut sql = async |sql: &'static str| sqlx::raw_sql(sql).execute(&mut connection).await.unwrap();
     let run = |line: &str| {
         gateway(&Vec::from_iter(line.split(' ').chain(["--database-url", database.url()]))).output().unwrap()
     };

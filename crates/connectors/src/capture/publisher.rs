@@ -21,9 +21,10 @@ use crate::{
 const SHORTEST_POLL: Duration = Duration::from_millis(5);
 const LONGEST_POLL: Duration = Duration::from_millis(250);
 const IDLE_TIME_PER_POLL: u32 = 50;
-/// Small batches cost more per change, so the publisher rests for a multiple of the time that one took.
-const REST_FACTOR: u32 = 4;
-const LONGEST_REST: Duration = Duration::from_millis(50);
+/// Small batches cost more per change, so the publisher rests after one. It rests longer while the application is busy.
+const REST_FACTOR: u32 = 2;
+const REST_PER_CHANGE: Duration = Duration::from_millis(1);
+const LONGEST_REST: Duration = Duration::from_millis(100);
 const MAX_ENCODERS: usize = 200;
 const TRACKING_INTERVAL: Duration = Duration::from_secs(10);
 const SNAPSHOT_RETRY: Duration = Duration::from_secs(1);
@@ -113,6 +114,7 @@ impl Publisher<'_> {
         *published_keys = self.connector.snapshot_rows.map(|_| published_keys.take().unwrap_or_default());
         let has_more = chunk.is_some() || !self.is_caught_up;
         let (mut converter, changes) = (std::mem::take(&mut self.converter), std::mem::take(&mut read.changes));
+        let count = changes.len() as u32;
         let is_first = self.connector.snapshot_rows == Some(0);
         let job =
             move || converter.convert(&topic, changes, chunk, is_first).map(|publication| (converter, publication));
@@ -133,7 +135,7 @@ impl Publisher<'_> {
             return Ok(Duration::ZERO);
         }
         store.append_published().await;
-        Ok((started.elapsed() * REST_FACTOR).clamp(SHORTEST_POLL, LONGEST_REST))
+        Ok((started.elapsed() * REST_FACTOR + REST_PER_CHANGE * count).clamp(SHORTEST_POLL, LONGEST_REST))
     }
 
     /// A snapshot that cannot continue does not delay the changes.

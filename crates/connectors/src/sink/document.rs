@@ -29,6 +29,8 @@ const MAX_CACHED: usize = 1_000;
 
 pub(super) type Members<'j> = BTreeMap<Cow<'j, str>, &'j RawValue>;
 
+type TypedSchema = (Arc<Schema>, Arc<SourceTypes>);
+
 /// Why a record has no rows.
 #[derive(Debug)]
 pub(super) enum Unfit {
@@ -47,7 +49,7 @@ pub(super) enum Lookup {
 /// The schemas that records have named.
 #[derive(Default)]
 pub(super) struct Schemas {
-    registered: HashMap<SchemaRef, Result<(Arc<Schema>, Arc<SourceTypes>), String>>,
+    registered: HashMap<SchemaRef, Result<TypedSchema, String>>,
     layouts: HashMap<String, Option<Arc<SourceTypes>>>,
     /// By the text of the schema in Kafka Connect's wrapper.
     embedded: HashMap<String, Arc<SourceTypes>>,

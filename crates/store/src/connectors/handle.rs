@@ -1,6 +1,6 @@
 //! The stored definition of a connector.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 use sqlx::Row;
@@ -10,18 +10,17 @@ use uuid::Uuid;
 use super::statements::ConnectorStatements;
 use crate::{database::Database, error::StoreError, log::Log, recovery::Recovery};
 
-/// Reads and changes the state of captures and sinks; cheap to clone.
-#[derive(Clone)]
+/// Reads and changes the state of captures and sinks.
 pub struct Connectors {
     pub(super) db: Database,
     pub(super) log: Log,
     pub(super) recovery: Recovery,
-    pub(super) statements: Arc<ConnectorStatements>,
+    pub(super) statements: ConnectorStatements,
     /// Limit the connections that batches take from groups. Captures have their own, because a sink can wait for locks.
-    pub(super) capture_permits: Arc<Semaphore>,
-    pub(super) creator_permits: Arc<Semaphore>,
+    pub(super) capture_permits: Semaphore,
+    pub(super) creator_permits: Semaphore,
     /// PostgreSQL lets only one session drain the outbox.
-    pub(super) append_permit: Arc<Semaphore>,
+    pub(super) append_permit: Semaphore,
 }
 
 /// A connector as of its last batch. Its batches fail with [`ConnectorError::Changed`] once it is out of date.
@@ -70,9 +69,9 @@ impl From<sqlx::Error> for ConnectorError {
 
 impl Connectors {
     pub(crate) fn new(db: Database, log: Log, recovery: Recovery) -> Self {
-        let permits = || Arc::new(Semaphore::new((db.config().postgres.db_max_connections as usize / 8).max(1)));
-        let statements = Arc::new(ConnectorStatements::new(db.tables()));
-        let append_permit = Arc::new(Semaphore::new(1));
+        let permits = || Semaphore::new((db.config().postgres.db_max_connections as usize / 8).max(1));
+        let statements = ConnectorStatements::new(db.tables());
+        let append_permit = Semaphore::new(1);
         Self { capture_permits: permits(), creator_permits: permits(), append_permit, statements, db, log, recovery }
     }
 
