@@ -56,6 +56,7 @@ test("shows a restricted user only what its ACLs allow", async ({ ui, page, clie
     "Topics",
     "Groups",
     "Queues",
+    "Connectors",
     "Schemas",
     "Transactions",
   ]);

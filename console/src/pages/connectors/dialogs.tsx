@@ -37,7 +37,7 @@ function ResumeDialog({ connector: { name, kind, error }, onClose }: Props) {
     await unwrap(api.POST("/connector/resume", { params: { query: { name } }, body: { skip_failed: skipFailed } }));
     return `Resumed the ${kind}.`;
   };
-  const failed = kind === "capture" ? "changes that cannot be published" : "records at which the sink has stopped";
+  const failed = kind === "capture" ? "held changes" : "failed records";
   return (
     <FormDialog title={`Resume ${kind}`} submitLabel="Resume" danger={skipFailed} submit={submit} onClose={onClose}>
       <p>
@@ -63,9 +63,7 @@ function RemoveDialog({ connector: { name, kind }, onClose }: Props) {
         This removes <Name>{name}</Name> and its {kind === "capture" ? "triggers" : "offsets"}. The table and the topic
         are kept.
       </p>
-      {kind === "capture" && (
-        <Checkbox label="Delete unpublished changes instead of publishing them" value={discard} onChange={setDiscard} />
-      )}
+      {kind === "capture" && <Checkbox label="Discard unpublished changes" value={discard} onChange={setDiscard} />}
     </FormDialog>
   );
 }
