@@ -57,7 +57,7 @@ END
 $$;
 
 -- step: letting the creator add its function
--- is_open is false when it has done so. Nobody else has USAGE on the schema.
+-- is_open is false when it has done so. No other role is granted USAGE on the schema.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_open_connector_schema(creator name, is_open boolean)
 RETURNS void
 LANGUAGE plpgsql VOLATILE AS $$
