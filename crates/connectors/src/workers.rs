@@ -149,12 +149,9 @@ pub(crate) fn registry_error(error: registry::Error, action: &str) -> ConnectorE
 /// The partition of a key. Debezium uses murmur2, which applies unless the topic names CRC-32.
 pub(crate) fn partitioner(topic: &Topic) -> impl Fn(Option<&[u8]>) -> i32 + Send + use<> {
     let is_crc32 = topic.configs.get("pgqueue.partitioner").is_some_and(|name| name == "crc32");
-    let count = topic.partition_count.unsigned_abs();
+    let count = topic.partition_count;
     move |key| {
-        let hash = key.map_or(0, |key| match is_crc32 {
-            true => crc32fast::hash(key),
-            false => murmur2::murmur2(key, murmur2::KAFKA_SEED) & 0x7fff_ffff,
-        });
-        (hash % count) as i32
+        let [crc32, murmur2] = key.map_or([0, 0], |key| Topic::key_partitions(key, count));
+        if is_crc32 { crc32 } else { murmur2 }
     }
 }

@@ -10,7 +10,7 @@ use store::{
 };
 use wire::ErrorCode;
 
-use super::{caller::Caller, partitioner};
+use super::caller::Caller;
 use crate::{acl::Operation, error::Refusal};
 
 /// The size of the records in one page, unless the first is larger.
@@ -104,7 +104,7 @@ pub(crate) async fn read(caller: Caller<'_>, query: &RecordQuery<'_>) -> Result<
 fn prioritize(topic: &Topic, query: &RecordQuery<'_>, ranges: &[ScanRange]) -> (Vec<ScanRange>, Vec<ScanRange>) {
     let is_long = ranges.len() >= MIN_RANGES_TO_PRIORITIZE && length(ranges) >= MIN_OFFSETS_TO_PRIORITIZE;
     if let Some(key) = query.filter.key.as_deref().filter(|_| is_long && query.start != Start::Tail) {
-        let likely = partitioner::candidates(topic, key);
+        let likely = Topic::key_partitions(key, topic.partition_count);
         let (next, deferred): (Vec<_>, Vec<_>) = ranges.iter().partition(|range| likely.contains(&range.partition));
         if length(&next) > 0 {
             return (next, deferred);

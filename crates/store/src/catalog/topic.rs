@@ -46,6 +46,13 @@ pub struct NewTopic {
 }
 
 impl Topic {
+    /// The partitions of a key among `partition_count`, by CRC-32 and by murmur2 (docs/sql.md#partitioning).
+    #[must_use]
+    pub fn key_partitions(key: &[u8], partition_count: i32) -> [i32; 2] {
+        let hashes = [crc32fast::hash(key), murmur2::murmur2(key, murmur2::KAFKA_SEED) & 0x7fff_ffff];
+        hashes.map(|hash| (hash % partition_count.unsigned_abs()) as i32)
+    }
+
     /// From a row of the topic table, with `created_at_ms` and `kafka_defaults`.
     pub(super) fn read(row: &PgRow) -> Result<Topic, StoreError> {
         let defaults = read_configs(row, "kafka_defaults")?;
