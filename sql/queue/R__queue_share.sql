@@ -125,10 +125,12 @@ BEGIN
     -- Accepting one whole delivery only deletes it. If some of its records were settled before, the general path decides.
     IF requested = by_type[2] THEN
         BEGIN
-            DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_delivery d USING (
-                   SELECT q.id AS queue_id, unnest((SELECT s.deliveries FROM __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s)) AS id FROM __SCHEMA__.__PREFIX___kafka_queue q
-                    WHERE q.consumer_group = grp AND q.topic_id = $3 AND q.partition_id = $4 OFFSET 0) open
-             WHERE d.queue_id = open.queue_id AND d.id = open.id AND d.seqs = requested AND d.member_id = member AND d.locked_until > clock_timestamp()
+            -- A join could start from the deliveries, and would then scan all that an old snapshot keeps.
+            DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_delivery d
+             WHERE (d.queue_id, d.id) = (
+                       SELECT o.queue_id, o.id FROM __SCHEMA__.__PREFIX___kafka_queue q, __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s, __SCHEMA__.__PREFIX___kafka_queue_deliveries(q.id, s.deliveries) o
+                        WHERE q.consumer_group = grp AND q.topic_id = $3 AND q.partition_id = $4 AND o.seqs = requested AND o.member_id = member)
+               AND d.locked_until > clock_timestamp()
             RETURNING d.* INTO delivery;
             IF FOUND THEN
                 IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r WHERE r.queue_id = delivery.queue_id AND r.delivery_id = delivery.id) THEN
@@ -136,7 +138,7 @@ BEGIN
                 END IF;
                 RETURN NULL;
             END IF;
-        EXCEPTION WHEN object_not_in_prerequisite_state OR too_many_rows THEN
+        EXCEPTION WHEN object_not_in_prerequisite_state OR cardinality_violation THEN
             NULL;
         END;
     END IF;

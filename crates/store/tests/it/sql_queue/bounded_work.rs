@@ -126,3 +126,30 @@ async fn no_record_is_skipped_wherever_its_row_is() {
     }
     assert_eq!(worker.counts().await, "0 52 0 0");
 }
+
+#[tokio::test]
+async fn finished_deliveries_that_an_old_snapshot_keeps_are_not_read() {
+    let share = "SELECT q_kafka_share_acknowledge('g', 'm', 1, 0, ARRAY[first_offset], ARRAY[last_offset], '{1}', 1) \
+        FROM q_kafka_share_acquire('g', 'm', 1, '{0}', 1, 9999, 3600000, 999, false, false)";
+    for call in [share, "SELECT q_ack(receipt) FROM q_receive('g', 'log')"] {
+        let database = TestDatabase::new().await;
+        let mut worker = Session::with_backlog(&database, 1, 1_000).await;
+        worker.run("SET synchronous_commit = off; SELECT q_ack(receipt) FROM q_receive('g', 'log')").await;
+        let mut old = Session::new(&database).await;
+        old.run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1").await;
+        for _ in 0..500 {
+            worker.run(call).await;
+        }
+        // The statistics then say that there are no deliveries, which makes scanning them look cheap.
+        worker.run("VACUUM ANALYZE q_kafka_queue, q_kafka_queue_delivery, q_kafka_queue_state").await;
+        let entries = "SELECT sum(pg_stat_get_xact_tuples_returned(oid)) FROM pg_class \
+            WHERE relnamespace = 'queue'::regnamespace";
+        worker.run("BEGIN").await;
+        let before: i64 = worker.text(entries).await.parse().unwrap();
+        worker.run(call).await;
+        let read = worker.text(entries).await.parse::<i64>().unwrap() - before;
+        worker.run("COMMIT").await;
+        assert!(read < 200, "{read} entries for {call}");
+        assert_eq!(offsets(&worker.receive(1).await), [502]);
+    }
+}
