@@ -355,6 +355,47 @@ BEGIN
 END
 $$;
 
+-- step: deleting expired rows and their leases
+-- in_range is the condition on m.enqueued_at that selects their time partition. The arrays are passed through subqueries,
+-- because the planner would otherwise estimate each element.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_delete_rows(in_range text, ids bigint[], relations oid[], ctids tid[])
+RETURNS void
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET jit = off
+AS $$
+DECLARE
+    leased bigint[];
+    leaf   record;
+BEGIN
+    -- Most rows have no lease, so listing the leases in their range of IDs is cheaper than a lookup for each row.
+    SELECT ARRAY(SELECT l.message_id FROM __SCHEMA__.__PREFIX___message_group_lease l WHERE l.message_id BETWEEN bounds.first AND bounds.last
+                  ORDER BY l.message_id LIMIT cardinality(ids))
+      INTO leased FROM (SELECT min(id) AS first, max(id) AS last FROM (SELECT unnest(ids) AS id) listed) bounds;
+    IF cardinality(leased) = cardinality(ids) THEN
+        leased := ids;
+    ELSIF leased <> '{}' THEN
+        leased := ARRAY(SELECT unnest(leased) INTERSECT SELECT unnest(ids));
+    END IF;
+    -- Leases before messages, as pgQueue's acknowledgement locks them.
+    IF leased <> '{}' THEN
+        EXECUTE format('DELETE FROM __SCHEMA__.__PREFIX___message_group_lease m WHERE m.message_id = ANY ((SELECT $1)::bigint[]) AND %s',
+                       replace(in_range, 'enqueued_at', 'message_enqueued_at')) USING leased;
+    END IF;
+    -- The rows are below the log start, so the trigger need not save any log end offset.
+    PERFORM set_config('pgqueue.ends_stay', 'on', true);
+    -- A ctid is unique only within one table, and a time partition may have subpartitions.
+    FOR leaf IN SELECT relations[1] AS relation, ctids WHERE relations[1] = ALL (relations)
+                 UNION ALL SELECT g.relation, array_agg(g.ctid) FROM unnest(relations, ctids) AS g(relation, ctid)
+                            WHERE (SELECT relations[1] <> ANY (relations)) GROUP BY g.relation LOOP
+        EXECUTE format('DELETE FROM __SCHEMA__.__PREFIX___message m WHERE m.ctid = ANY ((SELECT $1)::tid[]) AND m.tableoid = $2 AND %s', in_range)
+          USING leaf.ctids, leaf.relation;
+    END LOOP;
+    PERFORM set_config('pgqueue.ends_stay', '', true);
+END
+$$;
+
 -- step: rows before the start of their log are deleted
 -- One range of time after the other, from `position` on (NULL: from the first), until `most` are gone or a moment is over;
 -- position is then where to go on, or NULL when all is done. deleted_seq says how far they are gone: an index scan passes by
@@ -374,7 +415,6 @@ DECLARE
     part   record;
     gone   record;
     these  record;
-    leaf   record;
 BEGIN
     -- For plpgsql_check, which cannot derive the result of a dynamic statement.
     PERFORM 'PRAGMA:TYPE: gone (ctids tid[], ids bigint[], topics bigint[], partitions int[], seqs bigint[], relations oid[])';
@@ -407,39 +447,29 @@ BEGIN
                          WHERE k.delete_before_seq IS NOT NULL LIMIT $1) m', part.rows)
                INTO gone USING most - deleted, EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_retained);
             -- All at once, or topic by topic if a trigger or a foreign key of the database's owner keeps some.
-            FOR these IN SELECT NULL::bigint AS topic, gone.ids, gone.ctids, gone.relations WHERE gone.ids IS NOT NULL
-                          UNION ALL (SELECT g.topic, array_agg(g.id), array_agg(g.ctid), array_agg(g.relation)
-                                       FROM unnest(gone.topics, gone.ids, gone.ctids, gone.relations) AS g(topic, id, ctid, relation)
-                                      GROUP BY g.topic) LOOP
-                BEGIN
-                    -- Leases before messages, as pgQueue's acknowledgement locks them.
-                    EXECUTE format('DELETE FROM __SCHEMA__.__PREFIX___message_group_lease m
-                                     WHERE m.message_id = ANY ($1) AND %s',
-                                   replace(part.rows, 'enqueued_at', 'message_enqueued_at')) USING these.ids;
-                    -- A ctid is unique only within one table, and a time partition may have subpartitions.
-                    FOR leaf IN SELECT g.relation, array_agg(g.ctid) AS ctids
-                                  FROM unnest(these.relations, these.ctids) AS g(relation, ctid) GROUP BY g.relation LOOP
-                        EXECUTE format('DELETE FROM __SCHEMA__.__PREFIX___message m
-                                         WHERE m.ctid = ANY ($1) AND m.tableoid = $2 AND %s', part.rows)
-                          USING leaf.ctids, leaf.relation;
-                    END LOOP;
-                    EXIT WHEN these.topic IS NULL;
-                EXCEPTION WHEN raise_exception OR integrity_constraint_violation THEN
-                    IF these.topic IS NOT NULL THEN
+            BEGIN
+                PERFORM __SCHEMA__.__PREFIX___kafka_delete_rows(part.rows, gone.ids, gone.relations, gone.ctids) WHERE gone.ids IS NOT NULL;
+            EXCEPTION WHEN raise_exception OR integrity_constraint_violation THEN
+                FOR these IN SELECT g.topic, array_agg(g.id) AS ids, array_agg(g.relation) AS relations, array_agg(g.ctid) AS ctids
+                               FROM unnest(gone.topics, gone.ids, gone.ctids, gone.relations) AS g(topic, id, ctid, relation)
+                              GROUP BY g.topic LOOP
+                    BEGIN
+                        PERFORM __SCHEMA__.__PREFIX___kafka_delete_rows(part.rows, these.ids, these.relations, these.ctids);
+                    EXCEPTION WHEN raise_exception OR integrity_constraint_violation THEN
                         -- They stay until the start of the log moves again.
                         UPDATE __SCHEMA__.__PREFIX___kafka_partition k SET delete_before_seq = NULL WHERE k.topic_id = these.topic;
                         RAISE WARNING 'retention could not delete records of the topic with ID %: %', these.topic, SQLERRM
                             USING HINT = 'Check the triggers and foreign keys that were added to the queue tables.';
-                    END IF;
-                END;
-            END LOOP;
+                    END;
+                END LOOP;
+            END;
             deleted := deleted + coalesce(cardinality(gone.ids), 0);
             -- Not before something was done, however slow the server is.
             IF deleted >= most THEN
                 -- There may be more in this range.
                 UPDATE __SCHEMA__.__PREFIX___kafka_partition k SET deleted_seq = done.seq
                   FROM (SELECT d.topic_id, d.partition_id, max(d.seq) AS seq
-                          FROM unnest(gone.topics, gone.partitions, gone.seqs) AS d(topic_id, partition_id, seq)
+                          FROM (SELECT unnest(gone.topics), unnest(gone.partitions), unnest(gone.seqs)) AS d(topic_id, partition_id, seq)
                          GROUP BY d.topic_id, d.partition_id) done
                  WHERE k.topic_id = done.topic_id AND k.partition_id = done.partition_id AND k.deleted_seq < done.seq
                    AND k.delete_before_seq IS NOT NULL;
