@@ -19,7 +19,7 @@ TESTS := test-rust test-datahub test-clients test-metrics test-upgrade test-docs
 TEST_JOBS := 3
 # Name filters of the Rust tests that `make compat` and CI run, but `make test` does not.
 SLOW_TESTS := aged:: browse::scans_return_what chaos connector_history:: cut_off:: multiple_hosts:: failover_clients:: \
-  disk_full:: handover:: promotion:: rolling_restart
+  disk_full:: handover:: promotion:: rolling_restart small_machine::
 # Most tests spend most of their time waiting. Many more threads would exhaust the connections of the shared test server.
 export RUST_TEST_THREADS ?= 6
 CARGO_TEST := cargo test --workspace --no-fail-fast

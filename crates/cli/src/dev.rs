@@ -13,7 +13,7 @@ use gateway::{Handle, config::ConsoleMode};
 use local_postgres::{Error, LocalPostgres, Settings};
 use tokio::runtime::Runtime;
 
-use crate::{failure::Failure, serve, settings::DevOptions, signals::Signals};
+use crate::{failure::Failure, serve, settings::DevOptions, signals::Signals, sizing};
 
 const DEFAULT_DATA_DIR: &str = ".dev/data";
 
@@ -25,6 +25,7 @@ pub(crate) fn run(runtime: &Runtime, options: DevOptions) -> Result<(), Failure>
     write_url(&postgres.dir().join("url"), &postgres.url())?;
     let mut config = options.config;
     config.store.postgres.database_url = Some(postgres.url());
+    config.server.database_dir = Some(postgres.dir().to_owned());
     config.server.schema_registry.listens_by_default = true;
     config.server.console.console.get_or_insert(ConsoleMode::On);
     let tables = format!("{}.{}", config.store.postgres.schema, config.store.postgres.table_prefix);
@@ -33,7 +34,11 @@ pub(crate) fn run(runtime: &Runtime, options: DevOptions) -> Result<(), Failure>
             say_what_is_there(handle, &postgres, is_new);
             say_what_to_try(handle, &data_dir, &tables);
         };
-        serve::run_with(config, &mut Signals::new()?, started).await
+        let mut signals = Signals::new()?;
+        tokio::select! {
+            served = serve::run_with(config, &mut signals, started) => served,
+            () = sizing::follow_volume(postgres.dir()) => Ok(()),
+        }
     });
     drop(postgres);
     served
@@ -41,19 +46,27 @@ pub(crate) fn run(runtime: &Runtime, options: DevOptions) -> Result<(), Failure>
 
 fn start_postgres(data_dir: Option<&Path>) -> Result<LocalPostgres, Error> {
     if let Some(dir) = data_dir {
-        return LocalPostgres::start(dir, Settings::default());
+        return LocalPostgres::start(dir, settings(dir));
     }
-    match LocalPostgres::start(DEFAULT_DATA_DIR, Settings::default()) {
+    match LocalPostgres::start(DEFAULT_DATA_DIR, settings(Path::new(DEFAULT_DATA_DIR))) {
         // Root's own home, usually, and Postgres does not run as root: the data goes where its user can go, with a
         // link to it at the usual place.
         Err(Error::Unreachable { .. }) => {
             let outside = outside_data_dir();
             link(Path::new(DEFAULT_DATA_DIR), &outside)
                 .map_err(|source| Error::Io { path: DEFAULT_DATA_DIR.into(), source })?;
-            LocalPostgres::start(outside, Settings::default())
+            LocalPostgres::start(&outside, settings(&outside))
         }
         started => started,
     }
+}
+
+fn settings(dir: &Path) -> Settings {
+    let mut extra = local_postgres::sized_settings(dir);
+    // PostgreSQL fills these buffers when it starts, so `standalone` keeps the default for a low idle memory.
+    let mib = (local_postgres::memory_limit().unwrap_or(u64::MAX) >> 20) / 64;
+    extra.push(("wal_buffers".to_owned(), format!("{}MB", mib.clamp(1, 64))));
+    Settings { extra, ..Settings::default() }
 }
 
 /// One for each working directory.

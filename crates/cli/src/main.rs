@@ -25,6 +25,7 @@ mod service_manager;
 mod settings;
 mod shell_support;
 mod signals;
+mod sizing;
 mod standalone;
 mod table;
 mod top;
@@ -49,6 +50,9 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 const MAX_BLOCKING_THREADS: usize = 512;
 
 fn main() -> ExitCode {
+    // The allocator requests huge pages, which raise the resident memory by a third and do not make the gateway faster.
+    #[cfg(target_os = "linux")]
+    let _ = rustix::thread::disable_transparent_huge_pages(true);
     match settings::from_process().and_then(run) {
         Ok(code) => ExitCode::from(code),
         Err(failure) => {

@@ -38,6 +38,7 @@ pub(crate) async fn run(options: MaintainOptions) -> Result<(), Failure> {
     let removed = store.retention.apply().await;
     let mut lines: Vec<String> = removed.records.iter().map(|records| format!("{} expired", line(records))).collect();
     lines.extend(removed.time_partitions.iter().map(|name| format!("dropped time partition {name}")));
+    lines.extend(removed.shrunk_time_partitions.iter().map(|name| format!("shrank time partition {name}")));
     if removed.superseded > 0 {
         lines.push(format!("records removed by compaction: {}", removed.superseded));
     }

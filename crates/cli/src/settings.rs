@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, ffi::OsString, path::PathBuf};
 
-use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand, parser::ValueSource};
 use gateway::{DEFAULT_ITERATIONS, ITERATIONS, config::Config};
 use store::PostgresConfig;
 
@@ -20,6 +20,7 @@ use crate::{
     maintain::MaintainOptions,
     redrive::RedriveOptions,
     schemas::SchemasCommand,
+    sizing,
     standalone::StandaloneOptions,
 };
 
@@ -225,13 +226,14 @@ pub(crate) fn from_process() -> Result<Cli, Failure> {
     let variables: BTreeMap<String, String> = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.to_string_lossy().into_owned())))
         .collect();
-    parse(&std::env::args_os().collect::<Vec<_>>(), &variables, |error| error.exit())
+    parse(&std::env::args_os().collect::<Vec<_>>(), &variables, local_postgres::memory_limit(), |error| error.exit())
 }
 
 /// `usage_error` handles clap's errors, which include requests for help.
 pub(crate) fn parse(
     arguments: &[OsString],
     variables: &BTreeMap<String, String>,
+    memory_limit: Option<u64>,
     usage_error: fn(clap::Error) -> Failure,
 ) -> Result<Cli, Failure> {
     let command = environment::with_variables(Cli::command());
@@ -248,6 +250,10 @@ pub(crate) fn parse(
         };
         let options = Options::new(subcommand(&matches), datahub);
         (*config, cli.kafka) = kafka_config::load(&sources, &options, &parse_config).map_err(Failure::refused)?;
+    }
+    if let Some((limit, (config, has_built_in_server))) = memory_limit.zip(served(&mut cli.command)) {
+        let is_set = |id: &str| subcommand(&matches).value_source(id) != Some(ValueSource::DefaultValue);
+        sizing::fit_memory(config, limit, has_built_in_server, is_set);
     }
     check(&cli)?;
     Ok(cli)
@@ -281,6 +287,19 @@ fn kafka_sources<'c>(
     };
     let file = Some(options.properties.as_deref()?);
     Some((Sources { file, overrides: &[], variables, is_standalone: false }, &mut options.config))
+}
+
+/// The options of a subcommand that serves clients, and whether it runs its own PostgreSQL server.
+fn served(command: &mut Command) -> Option<(&mut Config, bool)> {
+    match command {
+        Command::Serve(options) => Some((&mut options.config, false)),
+        Command::Dev(options) => Some((&mut options.config, true)),
+        Command::Standalone(options) => {
+            let has_built_in_server = !options.has_database_url();
+            Some((&mut options.config, has_built_in_server))
+        }
+        _ => None,
+    }
 }
 
 fn check(cli: &Cli) -> Result<(), Failure> {
@@ -326,7 +345,7 @@ pub(crate) mod tests {
     pub(crate) fn parse(arguments: &[&str], environment: &[(&str, &str)]) -> Result<Cli, String> {
         let environment = environment.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
         let arguments: Vec<OsString> = ["pgqueue-gateway"].iter().chain(arguments).map(OsString::from).collect();
-        super::parse(&arguments, &environment, Failure::refused).map_err(|failure| failure.message)
+        super::parse(&arguments, &environment, None, Failure::refused).map_err(|failure| failure.message)
     }
 
     fn serve(arguments: &[&str], environment: &[(&str, &str)]) -> Config {

@@ -26,6 +26,7 @@ use crate::{
     kafka_config::{Controller, KafkaConfig},
     output, serve, service_manager,
     signals::Signals,
+    sizing,
 };
 
 /// How often startup checks whether PostgreSQL or the gateway is ready.
@@ -80,6 +81,13 @@ pub(crate) struct StandaloneOptions {
     pub(crate) config: Config,
 }
 
+impl StandaloneOptions {
+    pub(crate) fn has_database_url(&self) -> bool {
+        // An unset ${VARIABLE} in a Compose file is empty.
+        self.config.store.postgres.database_url.as_ref().is_some_and(|url| !url.trim().is_empty())
+    }
+}
+
 pub(crate) async fn run(mut options: StandaloneOptions, kafka: KafkaConfig) -> Result<(), Failure> {
     let mut signals = Signals::new()?;
     if kafka.is_controller_only {
@@ -90,8 +98,7 @@ pub(crate) async fn run(mut options: StandaloneOptions, kafka: KafkaConfig) -> R
     }
     avoid_busy_http_port(&mut options.config.server.http_listen);
     options.config.server.schema_registry.listens_by_default = true;
-    // An unset ${VARIABLE} in a Compose file is empty.
-    let has_database = options.config.store.postgres.database_url.as_ref().is_some_and(|url| !url.trim().is_empty());
+    let has_database = options.has_database_url();
     if has_database && kafka.needs_generated_id {
         options.config.server.node_id = generated_id(&options.config.server);
     }
@@ -122,6 +129,8 @@ pub(crate) async fn run(mut options: StandaloneOptions, kafka: KafkaConfig) -> R
     }
     let Some(mut server) = postgres::start(&dir, &mut options, &mut signals).await? else { return Ok(()) };
     options.config.server.can_alter_advertised_listeners = true;
+    options.config.server.database_dir = Some(server.dir().to_owned());
+    let volume = sizing::follow_volume(server.dir().to_owned());
     let serve = async {
         if options.postgres_only {
             info!("--postgres-only is set; not accepting Kafka connections");
@@ -133,6 +142,7 @@ pub(crate) async fn run(mut options: StandaloneOptions, kafka: KafkaConfig) -> R
     tokio::select! {
         served = serve => served,
         failure = postgres::exit_of(&mut server) => Err(failure),
+        () = volume => Ok(()),
     }
 }
 

@@ -114,7 +114,7 @@ mod tests {
     #[test]
     fn contradictions_name_both_options() {
         type Change = fn(&mut Config);
-        let contradictions: [(Change, [&str; 2]); 8] = [
+        let contradictions: [(Change, [&str; 2]); 7] = [
             (|c| c.server.listen = ([0, 0, 0, 0], 9092).into(), ["--listen", "--advertise"]),
             (|c| c.server.http_listen = ([127, 0, 0, 1], 9092).into(), ["--listen", "--http-listen"]),
             (|c| c.store.postgres.db_min_connections = 17, ["--db-min-connections", "--db-max-connections"]),
@@ -124,7 +124,6 @@ mod tests {
                 ["--group-min-session-timeout-ms", "--group-max-session-timeout-ms"],
             ),
             (|c| c.server.limits.max_request_bytes = 1_024, ["--max-other-request-bytes", "--max-request-bytes"]),
-            (|c| c.server.limits.produce_memory_bytes = 1_024, ["--produce-memory-bytes", "--max-request-bytes"]),
             (|c| c.server.limits.other_memory_bytes = 1_024, ["--other-memory-bytes", "--max-other-request-bytes"]),
         ];
         for (contradict, options) in contradictions {

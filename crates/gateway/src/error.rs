@@ -86,6 +86,7 @@ pub(crate) fn append_error_code(error: &AppendError, unavailable: ErrorCode) -> 
         AppendError::NotInTransaction => ErrorCode::InvalidTxnState,
         AppendError::Store(error) => match **error {
             StoreError::Refused(_) | StoreError::AlreadyExists(_) => ErrorCode::InvalidRecord,
+            StoreError::DiskFull(_) => ErrorCode::KafkaStorageError,
             _ => store_error_code(error, unavailable),
         },
         AppendError::ShuttingDown => unavailable,

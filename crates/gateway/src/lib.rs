@@ -108,6 +108,7 @@ impl Gateway {
         config.check()?;
         let Config { mut store, mut server } = config;
         store.browse_connections = server.console.connections();
+        store.read_ahead_bytes = store.read_ahead_bytes.min(server.limits.fetch_memory_bytes / 4);
         server.topics.declared.topics = declared_topics::read(&server.topics.declared)?;
         let browsing = if server.console.is_enabled() { store.browse_connections } else { 0 };
         let (postgres, http) = (store.postgres.db_max_connections + browsing, http::max_connections(&server));

@@ -1,6 +1,7 @@
-//! The process's lifecycle and scheduling: readiness, shutdown, periodic tasks and log rate limits.
+//! The process's lifecycle and scheduling: readiness, shutdown, periodic tasks, disk space and log rate limits.
 
 pub(crate) mod clock;
+pub(crate) mod disk_space;
 pub(crate) mod freeze;
 pub(crate) mod log_limit;
 pub(crate) mod periodic;

@@ -8,19 +8,24 @@
 //! ```text
 //! <dir>/data       the cluster        <dir>/postgres.log   the server's log
 //! <dir>/password   of user postgres   <dir>/lock           held by the owner
+//! <dir>/reserve    disk space for a start on a full volume
 //! ```
 
 mod error;
+mod memory_limit;
 mod os_user;
 mod port;
 mod programs;
 mod publish;
+mod sizing;
 mod supervised;
 mod task_limit;
 
 pub use error::Error;
+pub use memory_limit::memory_limit;
 pub use os_user::is_root;
 pub use port::ReservedPort;
+pub use sizing::{fit_to_volume, sized_settings};
 pub use supervised::{Endpoints, SupervisedPostgres, create_template};
 pub use task_limit::thread_allowance;
 
@@ -288,6 +293,7 @@ fn prepare_dir(dir: &Path, user: &OsUser) -> Result<PathBuf, Error> {
     user.own(&dir)?;
     fs::set_permissions(&dir, Permissions::from_mode(0o700)).map_err(|e| Error::io(&dir, e))?;
     user.check_reach(&dir)?;
+    sizing::release_reserve_if_full(&dir);
     Ok(dir)
 }
 

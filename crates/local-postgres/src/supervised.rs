@@ -26,7 +26,7 @@ use crate::{
     prepare_dir,
     programs::Programs,
     publish::{DATA, UNFINISHED, flush_tree, publish},
-    random_password, write_settings,
+    random_password, sized_settings, write_settings,
 };
 
 const DEFAULT_PORT: u16 = 5432;
@@ -207,7 +207,8 @@ impl Installation {
             // The gateway's log adds the time.
             ("log_line_prefix", String::new()),
         ];
-        write_settings(data, &settings.map(|(name, value)| (name.to_owned(), value)), &self.user)?;
+        let settings = settings.map(|(name, value)| (name.to_owned(), value));
+        write_settings(data, &[&settings[..], &sized_settings(&self.dir)].concat(), &self.user)?;
         let path = data.join("pg_hba.conf");
         let allow_remote_clients = || {
             if tcp.is_none() || fs::read_to_string(&path)?.contains(REMOTE_ACCESS) {

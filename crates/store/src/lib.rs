@@ -77,7 +77,7 @@ pub use registry::{
     StoredSchema, Subject, VersionFilter, Visibility,
 };
 pub use replicas::{ReplicaReads, ReplicaState, ReplicaStatus, Replicas};
-pub use retention::{Abandoned, ExpiredRecords, Removed, Retention};
+pub use retention::{Abandoned, ExpiredRecords, Removed, Retention, TableSpace};
 pub use schema::{
     AccessLevel, ConnectionLimit, CredentialAccess, Drift, DriftReport, MigrateReport, OldestSnapshot,
     PartitionInterval, PartitionManager, Schema, SchemaProfile, SchemaStatus, ServerLoad, TableUsage, TimeCoverage,

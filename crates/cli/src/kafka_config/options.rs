@@ -86,7 +86,7 @@ impl Options {
         Ok(defaults)
     }
 
-    /// Brings limits into the gateway's range, and adjusts the options that must agree with the request size.
+    /// Brings limits into the gateway's range, and adjusts the option that must agree with the request size.
     pub(super) fn fit_limits(&self, settings: &mut Settings, defaults: &mut Defaults, warnings: &mut Vec<String>) {
         for (name, minimum, maximum) in RANGES {
             let Some(setting) = settings.get(name).filter(|_| !self.overrides(name)) else { continue };
@@ -101,11 +101,8 @@ impl Options {
                 settings.set(name, setting.with(fitted.to_string()));
             }
             if name == "socket.request.max.bytes" {
-                let limits = Config::defaults().server.limits;
-                let other = fitted.min(limits.max_other_request_bytes.into());
-                let memory = fitted.unsigned_abs().max(limits.produce_memory_bytes);
+                let other = fitted.min(Config::defaults().server.limits.max_other_request_bytes.into());
                 defaults.insert("max_other_request_bytes".to_owned(), other.to_string());
-                defaults.insert("produce_memory_bytes".to_owned(), memory.to_string());
             }
         }
     }

@@ -193,8 +193,10 @@ fn dev_starts_a_postgres_of_its_own() {
         let arguments = ["dev", "--data-dir", data, "--listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"];
         let mut child = gateway(&arguments).stderr(Stdio::null()).spawn().unwrap();
         wait_for_line(&mut child, "kcat -P -b 127.0.0.1:");
-        assert!(std::fs::read_to_string(dir.0.join("url")).unwrap().starts_with("postgres://"));
+        let url = std::fs::read_to_string(dir.0.join("url")).unwrap();
+        let checked = text(&gateway(&["check", "--database-url", url.trim()]).output().unwrap().stdout);
         assert_eq!(terminate(&mut child), Some(0));
+        assert!(checked.ends_with("usable\n") && !checked.contains("\ntuning"), "{checked}");
     }
 }
 

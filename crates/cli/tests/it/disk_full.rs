@@ -1,14 +1,7 @@
 //! Postgres on a disk that gets full: producers are told to try again until there is room, what is stored is read all the
 //! time, and nothing is lost or doubled. First its tables find no room; then its log of transactions, which ends the server.
 
-use std::{
-    fs,
-    io::{BufRead, BufReader, Write},
-    os::unix::process::CommandExt,
-    path::PathBuf,
-    process::{Child, Command, Stdio},
-    time::Duration,
-};
+use std::time::Duration;
 
 use kafka_protocol::messages::{
     FetchRequest, TopicName,
@@ -21,57 +14,16 @@ use testkit::{Client, Wait, wait_until};
 use crate::{
     load::{Load, check_stored, stored},
     process::GatewayProcess,
+    small_disk::SmallDisk,
 };
 
 const TOPIC: &str = "full";
 const PARTITIONS: i32 = 2;
 
-/// A file system of its own, in memory. It goes away with this process, however that ends.
-struct SmallDisk {
-    dir: PathBuf,
-    guard: Child,
-}
-
-impl SmallDisk {
-    fn new() -> Self {
-        let dir = std::env::temp_dir().join(format!("pgqueue-small-disk-{}", std::process::id()));
-        fs::create_dir_all(&dir).unwrap();
-        let script = r#"[ "$(id -u)" = 0 ] || as_root="sudo -n"
-            $as_root mount -t tmpfs -o size=160m,mode=1777 tmpfs "$0" && echo mounted
-            read -r _
-            $as_root umount -l "$0"; rmdir "$0""#;
-        let mut command = Command::new("/bin/sh");
-        // Ctrl-C at the terminal must end the tests, not this.
-        command.args(["-c", script]).arg(&dir).stdin(Stdio::piped()).stdout(Stdio::piped()).process_group(0);
-        let mut guard = command.spawn().unwrap();
-        let mut said = String::new();
-        BufReader::new(guard.stdout.take().unwrap()).read_line(&mut said).unwrap();
-        assert_eq!(said, "mounted\n", "a full disk is tried on a tmpfs, which only root can mount");
-        Self { dir, guard }
-    }
-
-    /// To the last byte.
-    fn fill(&self) {
-        let mut ballast = fs::File::options().create(true).append(true).open(self.dir.join("ballast")).unwrap();
-        while ballast.write_all(&[0; 4096]).is_ok() {}
-    }
-
-    fn make_room(&self) {
-        fs::remove_file(self.dir.join("ballast")).unwrap();
-    }
-}
-
-impl Drop for SmallDisk {
-    fn drop(&mut self) {
-        drop(self.guard.stdin.take());
-        let _ = self.guard.wait();
-    }
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_disk_costs_time_and_no_record() {
     let _place = crate::AT_WORK.acquire().await;
-    let disk = SmallDisk::new();
+    let disk = SmallDisk::new(160);
     let extra = [("min_wal_size", "32MB"), ("max_wal_size", "48MB")];
     let extra = extra.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
     let settings = Settings { fsync: false, ephemeral: true, extra };

@@ -49,6 +49,7 @@ mod server_warnings;
 mod silent_server;
 mod slow_postgres;
 mod slow_senders;
+mod small_disk;
 mod stalls;
 mod standalone;
 mod supervised;

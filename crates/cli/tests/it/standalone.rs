@@ -4,3 +4,4 @@ mod broker;
 mod configuration;
 mod lifecycle;
 mod security;
+mod small_machine;

@@ -49,6 +49,8 @@ use crate::{
     operations::produce::{Failure, ProducerFeatures, append},
 };
 
+/// First version whose clients know KAFKA_STORAGE_ERROR.
+const STORAGE_ERROR: i16 = 4;
 /// First version in which a producer may use zstd (KIP-110).
 const FIRST_ZSTD_VERSION: i16 = 7;
 /// First version whose clients know TRANSACTION_ABORTABLE (KIP-890).
@@ -200,7 +202,12 @@ async fn stored(index: i32, reply: AppendReply, version: i16, unavailable: Error
         Ok(Err(AppendError::NotInTransaction)) if version >= ABORTABLE => {
             failed(index, &ErrorCode::TransactionAbortable.into())
         }
-        Ok(Err(error)) => failed(index, &Failure::not_stored(&error, unavailable)),
+        Ok(Err(error)) => match Failure::not_stored(&error, unavailable) {
+            Failure { code: ErrorCode::KafkaStorageError, .. } if version < STORAGE_ERROR => {
+                failed(index, &unavailable.into())
+            }
+            failure => failed(index, &failure),
+        },
         // The writer has gone; it is unknown whether the batch is stored.
         Err(_) => failed(index, &unavailable.into()),
     }

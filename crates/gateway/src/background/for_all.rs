@@ -8,7 +8,7 @@
 use std::{sync::Arc, time::Duration};
 
 use futures::future::BoxFuture;
-use store::{Abandoned, StoreError};
+use store::{Abandoned, StoreError, TableSpace};
 use tracing::{debug, info, warn};
 
 use super::ready::advance_sequences;
@@ -20,7 +20,7 @@ use crate::{
 
 const SLOT: i32 = 0;
 
-pub(super) const FOR_ALL: [Periodic<Shared>; 16] = [
+pub(super) const FOR_ALL: [Periodic<Shared>; 17] = [
     Periodic {
         name: "maintain the time partitions",
         // A look costs little, and without a time partition for now nothing can be written.
@@ -67,6 +67,13 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 16] = [
         turn: slot_is_owned,
         wake: never,
         run: |shared| Box::pin(forget_deleted_topics(shared)),
+    },
+    Periodic {
+        name: "free disk space",
+        period: |_| Duration::from_secs(2),
+        turn: slot_is_owned,
+        wake: never,
+        run: |shared| Box::pin(free_disk_space(shared)),
     },
     Periodic {
         name: "check for abandoned consumer groups",
@@ -195,6 +202,9 @@ async fn apply_retention(shared: Arc<Shared>) -> Result<Next, StoreError> {
     for partition in &removed.time_partitions {
         info!(%partition, "time partition dropped");
     }
+    for partition in &removed.shrunk_time_partitions {
+        info!(%partition, "time partition shrunk");
+    }
     if !removed.records.is_empty() || removed.rows + removed.superseded > 0 {
         let (partitions, rows, superseded) = (removed.records.len(), removed.rows, removed.superseded);
         debug!(partitions, rows, superseded, "retention applied");
@@ -225,6 +235,26 @@ async fn forget_deleted_topics(shared: Arc<Shared>) -> Result<Next, StoreError> 
         info!(rows, "removed the records of deleted topics");
     }
     Ok(Next::InTime)
+}
+
+/// On a small volume, the intervals of retention and autovacuum are too long for a fast producer (storage.md D24).
+async fn free_disk_space(shared: Arc<Shared>) -> Result<Next, StoreError> {
+    let (disk, retention) = (&shared.limits.disk, &shared.store.retention);
+    if !disk.volume().is_some_and(|volume| disk.start_cleanup(volume)) {
+        return Ok(if disk.is_guarded() { Next::InTime } else { Next::Never });
+    }
+    // Whatever fails here, the space of the rows that were deleted is still freed.
+    let deleted = apply_retention(Arc::clone(&shared)).await.and(forget_deleted_topics(Arc::clone(&shared)).await);
+    retention.vacuum().await?;
+    let mut reusable = TableSpace::default();
+    if let Some(volume) = disk.volume().filter(|volume| volume.is_low()) {
+        for partition in retention.shrink_urgently(volume.available_bytes).await? {
+            info!(%partition, "time partition shrunk");
+        }
+        reusable = retention.reusable_space().await?;
+    }
+    disk.set_reusable(reusable);
+    deleted
 }
 
 async fn look_for_abandoned(shared: Arc<Shared>) -> Result<Next, StoreError> {

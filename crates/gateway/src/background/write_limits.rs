@@ -1,4 +1,4 @@
-//! Applies the gateway's lease and memory budget to the store's writes.
+//! Applies the gateway's lease, memory budget and disk space to the store's writes.
 
 use std::{
     sync::{Arc, Weak},
@@ -6,7 +6,7 @@ use std::{
 };
 
 use futures::future::BoxFuture;
-use store::{Reservation, WriteLimits};
+use store::{Reservation, StoreError, TableSpace, WriteLimits};
 
 use crate::{background::until_the_end, operations::Shared, runtime::freeze::FreezeDetector};
 
@@ -31,6 +31,10 @@ impl WriteLimits for GatewayLimits {
 
     fn is_memory_low(&self) -> bool {
         self.shared.upgrade().is_some_and(|shared| shared.limits.budgets.batches.is_low())
+    }
+
+    fn reserve_disk(&self, needed: TableSpace) -> Result<(), StoreError> {
+        self.shared.upgrade().map_or(Ok(()), |shared| shared.limits.disk.reserve(needed))
     }
 
     fn reserve_for_commit(&self, bytes: usize) -> BoxFuture<'_, Reservation> {

@@ -42,7 +42,7 @@ pub struct LimitsConfig {
 
     /// Maximum size of a Produce request, in bytes (Kafka: `socket.request.max.bytes`)
     ///
-    /// Also limits the decompressed size of a record batch.
+    /// Also limits the decompressed size of a record batch. The default is lower under a memory limit.
     #[arg(long, default_value_t = 104_857_600, value_name = "BYTES",
           value_parser = clap::value_parser!(u32).range(1_024..=1_073_741_824))]
     pub max_request_bytes: u32,
@@ -57,20 +57,23 @@ pub struct LimitsConfig {
 
     /// Memory for all Produce requests in progress, including their decompressed batches, in bytes
     ///
-    /// Must be at least `--max-request-bytes`.
-    #[arg(long, default_value_t = 268_435_456, value_name = "BYTES",
+    /// One request at a time may exceed it. The default is lower under a memory limit.
+    #[arg(long, default_value_t = 134_217_728, value_name = "BYTES",
           value_parser = clap::value_parser!(u64).range(1_024..=1_099_511_627_776))]
     pub produce_memory_bytes: u64,
 
     /// Memory for all requests in progress other than Produce, in bytes
     ///
-    /// Must be at least `--max-other-request-bytes`.
+    /// Must be at least `--max-other-request-bytes`. The default is lower under a memory limit.
     #[arg(long, default_value_t = 67_108_864, value_name = "BYTES",
           value_parser = clap::value_parser!(u64).range(1_024..=1_099_511_627_776))]
     pub other_memory_bytes: u64,
 
     /// Memory for all Fetch responses being built or sent, in bytes; at least 16 MiB
-    #[arg(long, default_value_t = 268_435_456, value_name = "BYTES",
+    ///
+    /// Prefetched records take up to a quarter of this in addition, but at most 32 MiB. The default is lower under a
+    /// memory limit.
+    #[arg(long, default_value_t = 134_217_728, value_name = "BYTES",
           value_parser = clap::value_parser!(u64).range(16_777_216..=1_099_511_627_776))]
     pub fetch_memory_bytes: u64,
 
@@ -93,10 +96,6 @@ impl LimitsConfig {
         let (request, other) = (self.max_request_bytes, self.max_other_request_bytes);
         Contradiction::unless(other <= request, || {
             format!("--max-other-request-bytes {other} must not exceed --max-request-bytes {request}")
-        })?;
-        let memory = self.produce_memory_bytes;
-        Contradiction::unless(memory >= u64::from(request), || {
-            format!("--produce-memory-bytes {memory} must be at least --max-request-bytes {request}")
         })?;
         let memory = self.other_memory_bytes;
         Contradiction::unless(memory >= u64::from(other), || {

@@ -45,6 +45,10 @@ pub struct ServerConfig {
     #[arg(skip)]
     pub can_alter_advertised_listeners: bool,
 
+    /// A directory on the volume of the built-in PostgreSQL server, whose free space the gateway then guards.
+    #[arg(skip)]
+    pub database_dir: Option<std::path::PathBuf>,
+
     /// TLS and SASL settings by listener name, from a Kafka configuration.
     #[arg(skip)]
     pub listener_security: BTreeMap<String, ListenerSecurity>,

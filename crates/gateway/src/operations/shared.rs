@@ -16,7 +16,7 @@ use crate::{
     metrics::Metrics,
     net::{admission::Admission, budget::Budgets, request::Api, tls::TlsByListener},
     quotas::Quotas,
-    runtime::{log_limit::LogLimit, readiness::Readiness, shutdown::Shutdown},
+    runtime::{disk_space::DiskSpace, log_limit::LogLimit, readiness::Readiness, shutdown::Shutdown},
 };
 
 #[derive(Debug)]
@@ -48,11 +48,12 @@ pub(crate) struct Endpoints {
     pub(crate) authenticator: Authenticator,
 }
 
-/// Bounds on the connections, memory, throughput and log lines of clients.
+/// Bounds on the connections, memory, disk space, throughput and log lines of clients.
 #[derive(Debug)]
 pub(crate) struct Limits {
     pub(crate) admission: Admission,
     pub(crate) budgets: Budgets,
+    pub(crate) disk: DiskSpace,
     pub(crate) quotas: Quotas,
     pub(crate) log_limit: LogLimit,
 }
@@ -79,6 +80,7 @@ impl Shared {
             limits: Limits {
                 admission: Admission::new(&config.limits),
                 budgets: Budgets::new(&config.limits),
+                disk: DiskSpace::new(config.database_dir.clone()),
                 quotas: Quotas::default(),
                 log_limit: LogLimit::default(),
             },

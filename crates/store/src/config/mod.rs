@@ -37,6 +37,8 @@ pub struct StoreConfig {
     pub replicas: ReplicaConfig,
 
     /// Memory for caching the newest records of all partitions, in bytes; 0 disables the cache
+    ///
+    /// The default is lower under a memory limit.
     #[arg(long, default_value_t = 33_554_432, value_name = "BYTES", help_heading = "Storage")]
     pub tail_cache_bytes: u32,
 
@@ -51,6 +53,10 @@ pub struct StoreConfig {
     /// are opened on demand; 0 counts as 1.
     #[arg(skip = 3_u32)]
     pub browse_connections: u32,
+
+    /// Memory for records that are prefetched for consumers, in bytes.
+    #[arg(skip = 33_554_432_u64)]
+    pub read_ahead_bytes: u64,
 
     /// How long a topic is believed to be as it was last seen.
     #[arg(skip = Duration::from_secs(1))]

@@ -2,6 +2,8 @@ use std::time::Instant;
 
 use futures::future::BoxFuture;
 
+use crate::{error::StoreError, retention::TableSpace};
+
 /// The conditions that a serving gateway places on writes.
 pub trait WriteLimits: Send + Sync {
     /// Whether the gateway was frozen since `queued_at` or its lease has expired. Clients may have resent the batch elsewhere.
@@ -9,6 +11,12 @@ pub trait WriteLimits: Send + Sync {
 
     /// Whether batches that wait for a lock should be rejected early to free their memory.
     fn is_memory_low(&self) -> bool;
+
+    /// Counts an append against the free disk space, if that is known.
+    ///
+    /// # Errors
+    /// [`StoreError::DiskFull`].
+    fn reserve_disk(&self, needed: TableSpace) -> Result<(), StoreError>;
 
     /// Waits for memory to decompress a batch of a committing transaction. Dropping the result releases the memory.
     fn reserve_for_commit(&self, bytes: usize) -> BoxFuture<'_, Box<dyn Send + Sync>>;

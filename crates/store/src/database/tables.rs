@@ -154,6 +154,9 @@ tables! {
     kafka_ended_time_partitions,
     kafka_is_expired,
     kafka_drop_expired,
+    kafka_shrink_candidates,
+    kafka_is_sparse,
+    kafka_shrink_time_partition,
     kafka_retention_policies,
     apply_retention,
     // Functions of R__kafka_retention_columns.sql.

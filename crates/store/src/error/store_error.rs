@@ -17,6 +17,9 @@ pub enum StoreError {
     /// No time partition of message takes a row of now: until the next maintenance.
     #[error("missing time partition: {0}")]
     NoTimePartition(String),
+    /// The gateway has rejected a write, so that PostgreSQL does not run out of disk space.
+    #[error("the database's disk is almost full: {0}")]
+    DiskFull(String),
     /// Schema, tables or columns are missing, in words. Helped by `migrate`.
     #[error("{0}")]
     SchemaNotReady(String),
@@ -65,6 +68,7 @@ impl StoreError {
                 | StoreError::Contended(_)
                 | StoreError::Internal(_)
                 | StoreError::NoTimePartition(_)
+                | StoreError::DiskFull(_)
         )
     }
 
@@ -83,7 +87,13 @@ impl StoreError {
     /// May it lie in some of the rows that were to be written together, so that the others are
     /// accepted without them?
     pub(crate) fn may_lie_in_one_row(&self) -> bool {
-        !matches!(self, StoreError::Unavailable(_) | StoreError::NoTimePartition(_) | StoreError::InvalidConfig(_))
+        !matches!(
+            self,
+            StoreError::Unavailable(_)
+                | StoreError::NoTimePartition(_)
+                | StoreError::DiskFull(_)
+                | StoreError::InvalidConfig(_)
+        )
     }
 
     /// The same error, of a statement that ran as a client's role and not as the gateway's.
@@ -100,6 +110,7 @@ impl StoreError {
         | StoreError::Contended(reason)
         | StoreError::Internal(reason)
         | StoreError::NoTimePartition(reason)
+        | StoreError::DiskFull(reason)
         | StoreError::SchemaNotReady(reason)
         | StoreError::Denied(reason)
         | StoreError::Forbidden(reason)

@@ -71,7 +71,7 @@ impl Log {
             batcher: Arc::default(),
             waiters: Arc::default(),
             tail: TailCache::new(db.config().tail_cache_bytes as usize),
-            ahead: ReadAhead::default(),
+            ahead: ReadAhead::new(db.config().read_ahead_bytes as usize),
             hints: PendingHints::default(),
             changed: PendingHints::default(),
             counters: Counters::default(),

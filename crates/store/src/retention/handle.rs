@@ -9,7 +9,7 @@ use std::{
 
 use sqlx::{Connection, Row, postgres::PgRow};
 
-use super::statements::RetentionStatements;
+use super::{space::Measurements, statements::RetentionStatements};
 use crate::{
     conversion::Conversion,
     database::{Database, Statement, retry::while_contended},
@@ -24,6 +24,7 @@ pub struct Retention {
     pub(super) db: Database,
     pub(super) statements: Arc<RetentionStatements>,
     pub(super) conversion: Conversion,
+    pub(super) measurements: Arc<Measurements>,
     /// Id of the last mark of a worker that was looked at; the next look begins behind it.
     last_mark: Arc<AtomicI64>,
 }
@@ -67,7 +68,7 @@ impl ExpiredRecords {
 impl Retention {
     pub(crate) fn new(db: Database, conversion: Conversion) -> Retention {
         let statements = Arc::new(RetentionStatements::new(db.tables()));
-        Retention { db, statements, conversion, last_mark: Arc::default() }
+        Retention { db, statements, conversion, measurements: Arc::default(), last_mark: Arc::default() }
     }
 
     /// What [`Retention::move_log_starts`] would do.

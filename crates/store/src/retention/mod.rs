@@ -5,9 +5,11 @@ mod compact;
 mod handle;
 mod registrations;
 mod run;
+mod space;
 mod statements;
 mod warnings;
 
 pub use handle::{ExpiredRecords, Retention};
 pub use registrations::Abandoned;
 pub use run::Removed;
+pub use space::TableSpace;

@@ -20,6 +20,8 @@ pub struct Removed {
     /// Records of compacted topics that a later one with the same key has superseded.
     pub superseded: u64,
     pub time_partitions: Vec<String>,
+    /// Time partitions that were rewritten without the space of their deleted rows.
+    pub shrunk_time_partitions: Vec<String>,
     /// Marks of pgQueue's workers on messages that their group has left behind.
     pub marks: u64,
     /// The first thing that something was in the way of; the others were done.
@@ -57,6 +59,7 @@ impl Retention {
         while let Some(name) = removed.note(self.drop_time_partition().await) {
             removed.time_partitions.push(name);
         }
+        removed.shrunk_time_partitions = removed.note(self.shrink_time_partitions().await);
         removed.marks = removed.note(self.delete_leftovers(ROWS_AT_ONCE).await);
         // The first time it takes minutes for a large topic.
         removed.superseded = removed.note(self.compact(self.floor()).await);

@@ -67,6 +67,30 @@ statements! {
     /// ($1 relation) → its name, or null.
     drop_expired: "SELECT {kafka_drop_expired}(to_regclass($1)) AS dropped";
 
+    /// ($1 maximum bytes to copy, $2 whether the disk is almost full) → relation, estimated_rows. Appends open the time
+    /// partitions of the last two hours (storage.md D15). Rows that VACUUM could not remove would be copied too.
+    shrink_candidates: "SELECT c.relation::text, c.estimated_rows FROM {kafka_shrink_candidates}( \
+          CASE WHEN $2 THEN 'infinity' ELSE now() - interval '2 hours' END, $1) c \
+        WHERE NOT $2 OR pg_stat_get_dead_tuples(c.relation) = 0";
+
+    /// ($1 relation, $2 maximum bytes to copy) → is_sparse; null if it was dropped.
+    is_sparse: "SELECT {kafka_is_sparse}(to_regclass($1), $2) AS is_sparse";
+
+    /// ($1 relation) → freed_bytes; null if it was dropped.
+    shrink: "SELECT {kafka_shrink_time_partition}(to_regclass($1)) AS freed_bytes";
+
+    /// → table_bytes, toast_bytes: the free space of the current time partition's pages that are at least half empty, from a
+    /// sample. Needs `pg_temp.free_bytes`.
+    reusable_space: "SELECT coalesce(sum(free.bytes) FILTER (WHERE f.relation = c.oid), 0)::bigint AS table_bytes, \
+          coalesce(sum(free.bytes) FILTER (WHERE f.relation <> c.oid), 0)::bigint AS toast_bytes \
+        FROM {kafka_time_partitions}() p JOIN pg_class c ON c.oid = p.relation, \
+          unnest(ARRAY[c.oid, c.reltoastrelid]) f(relation), \
+          LATERAL (SELECT pg_relation_size(f.relation) / 8192 AS pages) size, \
+          generate_series(0, size.pages - 1, size.pages / 8192 + 1) page, \
+          LATERAL (SELECT bytes * (size.pages / 8192 + 1) AS bytes FROM pg_temp.free_bytes(f.relation, page) bytes \
+                    WHERE bytes >= 4096) free \
+        WHERE p.lower_at <= now() AND p.upper_at > now()";
+
     /// ($1 how many to look at, $2 the last id of those looked at before) → last_id, looked_at, deleted. Marks of
     /// workers on messages that are gone, or that their group has left behind an hour ago: a worker may still come with
     /// an offset that it read before. Only the time partitions are read that the marks lie in.

@@ -5,3 +5,5 @@ SELECT format('%s is %s: %s; for bulk writes, set it to %s or more', name, curre
     ('max_wal_size', '8GB', 'the WAL volume forces early checkpoints')
   ) AS s(name, recommended, consequence)
  WHERE pg_size_bytes(current_setting(name)) < pg_size_bytes(recommended)
+   -- The built-in server's settings follow from its memory and disk.
+   AND current_setting('pgqueue.is_built_in', true) IS DISTINCT FROM 'on'

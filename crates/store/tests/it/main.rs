@@ -63,6 +63,7 @@ mod standby;
 mod tables_file;
 mod tail;
 mod texts;
+mod time_partition_space;
 mod time_partitions;
 mod transactions;
 mod usage;

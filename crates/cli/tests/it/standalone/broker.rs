@@ -14,6 +14,8 @@ pub struct Broker {
     /// Contains the log directory, the process's output and the test's files.
     pub dir: PathBuf,
     pub port: u16,
+    /// The directory of a cgroup to run in.
+    pub cgroup: Option<PathBuf>,
     variables: BTreeMap<String, String>,
     child: Option<Child>,
 }
@@ -22,7 +24,7 @@ impl Broker {
     pub fn new() -> Self {
         let dir = std::env::temp_dir().join(format!("standalone-{:x}", rand::random::<u64>()));
         fs::create_dir_all(dir.join("logs")).unwrap();
-        let mut broker = Self { dir, port: free_port(), variables: BTreeMap::new(), child: None };
+        let mut broker = Self { dir, port: free_port(), cgroup: None, variables: BTreeMap::new(), child: None };
         broker.set("KAFKA_LOG_DIRS", broker.dir.join("logs").to_str().unwrap());
         broker.set("KAFKA_LISTENERS", &format!("PLAINTEXT://localhost:{}", broker.port));
         broker.set("PGQUEUE_GATEWAY_HTTP_LISTEN", "localhost:0");
@@ -44,12 +46,17 @@ impl Broker {
     }
 
     pub fn postgres_dir(&self) -> PathBuf {
-        self.dir.join("logs/pgqueue-gateway")
+        self.variables.get("KAFKA_LOG_DIRS").map_or(self.dir.join("logs"), PathBuf::from).join("pgqueue-gateway")
     }
 
     pub fn spawn(&mut self, arguments: &[&str]) {
         let output = File::create(self.dir.join("output")).unwrap();
         let mut command = Command::new(env!("CARGO_BIN_EXE_pgqueue-gateway"));
+        if let Some(cgroup) = &self.cgroup {
+            command = Command::new("sh");
+            command.args(["-c", r#"echo $$ > "$0/cgroup.procs" && exec "$@""#]).arg(cgroup);
+            command.arg(env!("CARGO_BIN_EXE_pgqueue-gateway"));
+        }
         command.args(arguments).envs(&self.variables).stdin(Stdio::null());
         self.child = Some(command.stdout(output.try_clone().unwrap()).stderr(output).spawn().unwrap());
     }

@@ -30,8 +30,9 @@ impl From<BatchError> for Failure {
 impl Failure {
     pub(crate) fn not_stored(error: &AppendError, unavailable: ErrorCode) -> Failure {
         let code = append_error_code(error, unavailable);
-        // PostgreSQL's message is returned only if it explains what is wrong with the records.
-        let message = (code == ErrorCode::InvalidRecord).then(|| error.to_string());
+        // The message is returned only if it explains what is wrong with the records, or that the disk is full.
+        let message =
+            matches!(code, ErrorCode::InvalidRecord | ErrorCode::KafkaStorageError).then(|| error.to_string());
         Failure { code, message, records: Vec::new() }
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::types::Append;
-use crate::record::StorageFormat;
+use crate::{record::StorageFormat, retention::TableSpace};
 
 /// A batch beyond either limit is written in a transaction of its own.
 const LARGE_ROWS: usize = 20_000;
@@ -17,6 +17,10 @@ const SMALL_ROWS: usize = 128;
 /// Long enough to make the cost of the commit negligible.
 const TARGET_DURATION: Duration = Duration::from_millis(250);
 const MAX_ROWS: usize = 200_000;
+/// The header and the fixed columns of a row.
+const ROW_OVERHEAD_BYTES: u64 = 128;
+/// PostgreSQL stores larger values in the TOAST table.
+const MAX_INLINE_BYTES: u64 = 1_900;
 
 impl Append {
     /// The work for PostgreSQL, in rows.
@@ -37,6 +41,17 @@ impl Append {
     pub(super) fn is_large(&self) -> bool {
         self.has_many_rows() || self.bytes() > LARGE_BYTES
     }
+}
+
+/// Estimates the space that the rows of these batches take, without their index entries.
+pub(super) fn table_space<'a>(appends: impl Iterator<Item = &'a Append>) -> TableSpace {
+    let mut space = TableSpace::default();
+    for append in appends {
+        let (rows, bytes) = (u64::from(append.rows().unsigned_abs()), append.bytes() as u64);
+        space.table_bytes += rows * ROW_OVERHEAD_BYTES;
+        *(if bytes > rows * MAX_INLINE_BYTES { &mut space.toast_bytes } else { &mut space.table_bytes }) += bytes;
+    }
+    space
 }
 
 /// The number of rows that PostgreSQL recently wrote in the target duration.

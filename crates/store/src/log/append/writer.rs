@@ -11,6 +11,7 @@ use tracing::{Instrument, Span, field, trace_span};
 
 use super::{
     batcher::{Line, Work},
+    capacity::table_space,
     placing::Placing,
     predicted::predicted,
     transaction::{Outcome, Part, transaction},
@@ -112,6 +113,10 @@ impl Writer {
     async fn store(&mut self, work: &mut [Work]) -> Result<Vec<Outcome>, StoreError> {
         let limit = self.log.db.config().append.append_timeout;
         let (start, mut round) = (Instant::now(), 0);
+        if let Some(limits) = self.log.db.contention().limits.get() {
+            limits
+                .reserve_disk(table_space(work.iter().flat_map(|item| &item.pending).map(|pending| &pending.append)))?;
+        }
         loop {
             if self.is_fenced(work) {
                 work.iter_mut().for_each(Work::take_queued);
@@ -234,7 +239,9 @@ impl Writer {
 
     /// Answers what is pending; returns the partitions of which more is to be written.
     fn refuse(&self, part: Vec<Work>, error: StoreError) -> Vec<Work> {
-        if error.is_retriable() {
+        if matches!(error, StoreError::DiskFull(_)) {
+            // The gateway logs this condition, instead of each retry.
+        } else if error.is_retriable() {
             tracing::warn!(
                 %error,
                 "cannot write records to PostgreSQL; the affected producers receive a retriable error"

@@ -15,9 +15,6 @@ use crate::{
     partition::PartitionKey,
 };
 
-/// Of all that is being read ahead or waits for its reader.
-const MOST_BYTES: usize = 32 * 1024 * 1024;
-
 /// Who has not come back by then does something else. No longer, since rows may be deleted meanwhile.
 pub(super) const KEPT: Duration = Duration::from_secs(3);
 
@@ -41,13 +38,14 @@ struct Expected {
     is_sequential: bool,
 }
 
-#[derive(Default)]
 pub(in crate::log) struct ReadAhead {
     state: Mutex<State>,
 }
 
 #[derive(Default)]
 struct State {
+    /// Limits all reads that are running or waiting for their consumer.
+    max_bytes: usize,
     expected: HashMap<Place, Expected>,
     /// Somebody calls [`ReadAhead::drop_old`].
     is_looked_after: bool,
@@ -55,11 +53,15 @@ struct State {
 
 impl State {
     fn has_room(&self, bytes: usize) -> bool {
-        self.expected.values().map(|expected| expected.bytes).sum::<usize>() + bytes <= MOST_BYTES
+        self.expected.values().map(|expected| expected.bytes).sum::<usize>() + bytes <= self.max_bytes
     }
 }
 
 impl ReadAhead {
+    pub(in crate::log) fn new(max_bytes: usize) -> Self {
+        Self { state: Mutex::new(State { max_bytes, ..State::default() }) }
+    }
+
     /// Removes the read that was started for this place, and tells whether an earlier read ended here.
     pub(super) fn take(&self, place: Place) -> (Reading, bool) {
         self.lock().expected.remove(&place).map_or((None, false), |expected| (expected.reading, expected.is_sequential))
@@ -113,6 +115,7 @@ impl ReadAhead {
 mod tests {
     use super::*;
 
+    const MOST_BYTES: usize = 1_000;
     const PLACE: Place = Place {
         partition: PartitionKey { topic_id: 1, partition_id: 0 },
         offset: Offset::ZERO,
@@ -121,7 +124,7 @@ mod tests {
 
     #[test]
     fn one_caller_looks_after_it_until_nobody_is_expected() {
-        let ahead = ReadAhead::default();
+        let ahead = ReadAhead::new(MOST_BYTES);
         assert!(ahead.expect(PLACE, 0, || None));
         assert!(matches!(ahead.take(PLACE), (None, true)));
         assert!(matches!(ahead.take(PLACE), (None, false)));
@@ -134,7 +137,7 @@ mod tests {
 
     #[test]
     fn no_read_begins_beyond_what_may_wait() {
-        let ahead = ReadAhead::default();
+        let ahead = ReadAhead::new(MOST_BYTES);
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         let read = || Some(runtime.spawn(async { Err(StoreError::Contended(String::new())) }));
         let at = |offset| Place { offset: Offset::new(offset), ..PLACE };

@@ -99,7 +99,7 @@ pub(super) static VERSIONED: [Script; 36] = [
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 70] = [
+pub(super) static REPEATABLE: [Script; 71] = [
     script!("log", "R__functions.sql"),
     script!("log", "R__kafka_segments.sql"),
     script!("log", "R__kafka_transactions.sql"),
@@ -150,6 +150,7 @@ pub(super) static REPEATABLE: [Script; 70] = [
     script!("retention", "R__kafka_retention_holds.sql"),
     script!("retention", "R__kafka_retention_limits.sql"),
     script!("retention", "R__kafka_retention_queues.sql"),
+    script!("retention", "R__kafka_retention_space.sql"),
     script!("retention", "R__kafka_retention.sql"),
     script!("api", "R__queue_workers.sql"),
     script!("api", "R__queue_consume.sql"),
@@ -173,7 +174,7 @@ pub(super) static REPEATABLE: [Script; 70] = [
 ];
 
 /// Of the texts of [`REPEATABLE`], raised with each change, by which gateways of two versions at one database know whose are newer.
-const REVISION: u32 = 15;
+const REVISION: u32 = 16;
 
 /// What the ledger calls a revision. Like that of a numbered script, a name that a gateway does not know is of a newer one.
 const REVISION_NAME: &str = "V_functions_";
@@ -280,7 +281,7 @@ mod tests {
     fn a_change_of_the_functions_is_another_revision() {
         let all: String = REPEATABLE.iter().map(Script::checksum).collect();
         let now = Sha256::digest(all).iter().take(8).map(|byte| format!("{byte:02x}")).collect::<String>();
-        assert_eq!((REVISION, now.as_str()), (15, "24132ab7ec2a88fb"), "raise REVISION, and put both here");
+        assert_eq!((REVISION, now.as_str()), (16, "18ecaca3afd76b59"), "raise REVISION, and put both here");
     }
 
     #[test]

@@ -1,0 +1,136 @@
+//! Makes the space of deleted rows available again (storage.md D17).
+
+use std::{
+    collections::HashMap,
+    sync::{Mutex, MutexGuard, PoisonError},
+    time::{Duration, Instant},
+};
+
+use sqlx::{AssertSqlSafe, Connection, Row};
+
+use super::handle::Retention;
+use crate::error::StoreError;
+
+/// The limits of a routine rewrite, which delays every query that opens the time partition.
+const MAX_COPIED_BYTES: i64 = 32 * 1024 * 1024;
+const TIMEOUT: Duration = Duration::from_secs(2);
+/// Near a full disk, producers are waiting for the rewrite.
+const URGENT_TIMEOUT: Duration = Duration::from_secs(20);
+/// The pause after a rewrite that failed, for example because a long query held a lock.
+const RETRY_AFTER: Duration = Duration::from_secs(3_600);
+const URGENT_RETRY_AFTER: Duration = Duration::from_secs(10);
+
+/// The function of the extension `pg_freespacemap`, without leaving the extension in the database.
+const CREATE_FREE_BYTES: &str = "CREATE FUNCTION pg_temp.free_bytes(regclass, bigint) RETURNS smallint \
+    LANGUAGE C STRICT AS '$libdir/pg_freespacemap', 'pg_freespace'";
+
+/// Bytes in a time partition. Free space in one of its two files is of no use to the other.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct TableSpace {
+    pub table_bytes: u64,
+    /// For values of more than about 2 KB.
+    pub toast_bytes: u64,
+}
+
+/// The latest measurement of each time partition, so that an unchanged one is not read in every run.
+#[derive(Default)]
+pub(super) struct Measurements(Mutex<HashMap<String, Measurement>>);
+
+struct Measurement {
+    estimated_rows: i64,
+    max_bytes: i64,
+    failed_at: Option<Instant>,
+}
+
+impl Measurements {
+    fn lock(&self) -> MutexGuard<'_, HashMap<String, Measurement>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Retention {
+    /// Rewrites the time partitions that have ended and are mostly empty, and returns their names.
+    ///
+    /// # Errors
+    /// As every statement.
+    pub async fn shrink_time_partitions(&self) -> Result<Vec<String>, StoreError> {
+        self.shrink(MAX_COPIED_BYTES, false).await
+    }
+
+    /// The same for any time partition whose rows fit into half of the free disk space.
+    ///
+    /// # Errors
+    /// As every statement.
+    pub async fn shrink_urgently(&self, available_bytes: u64) -> Result<Vec<String>, StoreError> {
+        self.shrink(i64::try_from(available_bytes / 2).unwrap_or(i64::MAX), true).await
+    }
+
+    async fn shrink(&self, max_bytes: i64, is_urgent: bool) -> Result<Vec<String>, StoreError> {
+        let (timeout, retry_after) =
+            if is_urgent { (URGENT_TIMEOUT, URGENT_RETRY_AFTER) } else { (TIMEOUT, RETRY_AFTER) };
+        let candidates = self.statements.shrink_candidates().bind(max_bytes).bind(is_urgent);
+        let candidates = candidates.fetch_all(&mut *self.db.acquire_for_coordination().await?).await?;
+        let mut shrunk = Vec::new();
+        for row in candidates {
+            let (relation, estimated_rows): (String, i64) = (row.try_get("relation")?, row.try_get("estimated_rows")?);
+            let is_known = self.measurements.lock().get(&relation).is_some_and(|last| match last.failed_at {
+                Some(failed_at) => failed_at.elapsed() < retry_after,
+                None => last.estimated_rows == estimated_rows && last.max_bytes >= max_bytes - max_bytes / 4,
+            });
+            if is_known {
+                continue;
+            }
+            let outcome = self.shrink_if_sparse(&relation, max_bytes, timeout).await;
+            let failed_at = outcome.is_err().then(Instant::now);
+            self.measurements.lock().insert(relation.clone(), Measurement { estimated_rows, max_bytes, failed_at });
+            match outcome {
+                Ok(true) => shrunk.push(relation),
+                Ok(false) => {}
+                Err(error) => {
+                    tracing::info!(%error, partition = relation, "cannot shrink a time partition now; retrying later");
+                }
+            }
+        }
+        Ok(shrunk)
+    }
+
+    async fn shrink_if_sparse(&self, relation: &str, max_bytes: i64, timeout: Duration) -> Result<bool, StoreError> {
+        let row = self.row(self.statements.is_sparse().bind(relation).bind(max_bytes)).await?;
+        if row.try_get::<Option<bool>, _>("is_sparse")? != Some(true) {
+            return Ok(false);
+        }
+        let mut connection = self.db.acquire_for_coordination().await?;
+        let mut transaction = connection.begin().await?;
+        let set_timeout = format!("SET LOCAL statement_timeout = {}", timeout.as_millis());
+        sqlx::raw_sql(AssertSqlSafe(set_timeout)).execute(&mut *transaction).await?;
+        let row = self.statements.shrink().bind(relation).fetch_one(&mut *transaction).await?;
+        transaction.commit().await?;
+        Ok(row.try_get::<Option<i64>, _>("freed_bytes")?.is_some_and(|bytes| bytes > 0))
+    }
+
+    /// Vacuums `message` without waiting for autovacuum. Needs a direct connection of the table's owner.
+    ///
+    /// # Errors
+    /// As every statement.
+    pub async fn vacuum(&self) -> Result<(), StoreError> {
+        let mut connection = self.db.connect_alone().await?;
+        let vacuum = format!("VACUUM (INDEX_CLEANUP ON, SKIP_LOCKED) {}", self.db.tables().message);
+        for statement in ["SET statement_timeout = 0".to_owned(), vacuum] {
+            sqlx::raw_sql(AssertSqlSafe(statement)).execute(&mut connection).await?;
+        }
+        Ok(connection.close().await?)
+    }
+
+    /// The space that new rows can use without growing a file. Needs a superuser.
+    ///
+    /// # Errors
+    /// As every statement, or PostgreSQL's contrib modules are not installed.
+    pub async fn reusable_space(&self) -> Result<TableSpace, StoreError> {
+        let mut connection = self.db.connect_alone().await?;
+        sqlx::raw_sql(CREATE_FREE_BYTES).execute(&mut connection).await?;
+        let row = self.statements.reusable_space().fetch_one(&mut connection).await?;
+        connection.close().await?;
+        let bytes = |column| row.try_get(column).map(i64::unsigned_abs);
+        Ok(TableSpace { table_bytes: bytes("table_bytes")?, toast_bytes: bytes("toast_bytes")? })
+    }
+}
