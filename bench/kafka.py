@@ -55,6 +55,14 @@ class Client:
                 raise RuntimeError(f"{name} has no leaders after two minutes")
             time.sleep(0.05)
 
+    def delete_topics(self, names: list[str]) -> None:
+        response = self.call(20, 1, struct.pack(">i", len(names)) + b"".join(map(_string, names)) + struct.pack(">i", 60_000))
+        response.int32()
+        for _ in range(response.int32()):
+            name, error = response.string(), response.int16()
+            if error:
+                raise RuntimeError(f"DeleteTopics {name}: error {error}")
+
     def auto_create_topic(self, name: str) -> None:
         """Requests the topic's metadata as a producer does, which creates the topic if it is missing."""
         self.call(3, 4, struct.pack(">i", 1) + _string(name) + struct.pack(">?", True))

@@ -6,6 +6,8 @@ import statistics
 from typing import Optional
 
 RESIDENT_LIMIT_MB = 300
+#: rdkafka_performance paces by a pause after each record, so it stays below its nominal rate against any server.
+PAUSED_RATE_SHARE = 0.8
 
 
 class Load:
@@ -182,6 +184,13 @@ class Sizes:
     connector_rows: int = 200_000
     large_transaction_rows: int = 1_000_000
     snapshot_rows: int = 10_000_000
+    steady_retention_seconds: int = 20
+    #: Long enough for the first rows to expire and be vacuumed.
+    steady_warm_up_seconds: int = 50
+    steady_seconds: int = 90
+    steady_probe_seconds: int = 3
+    neighbour_per_s: int = 10_000
+    neighbour_seconds: int = 30
 
 
 #: `--quick`: to see that every load works.
@@ -202,10 +211,17 @@ QUICK = Sizes(
     replay_rows_records=50_000, replay_batches_records=200_000, sizing_batched_requests=100, sizing_single_requests=400,
     sizing_read_seconds=0.2, console_records=(10_000, 200_000), console_page_rounds=4, console_page_requests=20,
     console_search_rounds=2, console_topics=(100, 1_000), console_list_rounds=2, console_list_requests=3, console_produce_rounds=2,
-    connector_rows=60_000, large_transaction_rows=50_000, snapshot_rows=100_000)
+    connector_rows=60_000, large_transaction_rows=50_000, snapshot_rows=100_000,
+    steady_retention_seconds=5, steady_warm_up_seconds=25, steady_seconds=30, steady_probe_seconds=1, neighbour_seconds=4)
 
 #: `bench-smoke`: small enough for a debug build within a minute and a half.
 SMOKE = Sizes(wal_files=16, small_records=120_000, cold_records=150_000, producers=100, window_seconds=4, tail_seconds=6)
+
+
+def require_rate(description: str, achieved: float, offered: float, share: float = 0.95) -> None:
+    """Fails a load that fell behind its offered rate, because its figures would describe a lighter load."""
+    if achieved < share * offered:
+        raise RuntimeError(f"{description} reached only {achieved:,.0f} of the offered {offered:,.0f} per second")
 
 
 def thousands(value):

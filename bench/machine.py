@@ -35,9 +35,10 @@ def facts(gateway):
 
 @functools.cache
 def revision():
-    """The commit, marked where files that go into the binary differ from it. A commit during a run does not change it."""
-    commit = _git("rev-parse", "--short=12", "HEAD")
-    changed = _git("status", "--porcelain", "--", "crates", "migrations", "sql", "Cargo.toml", "Cargo.lock")
+    """The last commit that changed the binary's sources, marked if they differ from it. A commit during a run does not change it."""
+    sources = ["--", "crates", "migrations", "sql", "Cargo.toml", "Cargo.lock", ":!crates/*/tests/*", ":!crates/testkit"]
+    commit = _git("log", "-1", "--abbrev=12", "--format=%h", *sources)
+    changed = _git("status", "--porcelain", *sources)
     return commit + (" with changes" if changed else "")
 
 

@@ -97,8 +97,8 @@ class Kafka(Server):
 
     topic_config = {}
 
-    def __init__(self, tools):
-        self.directory = WORK / "apache-kafka"
+    def __init__(self, tools, name: str = "apache-kafka", more_properties: str = ""):
+        self.directory, self.more_properties = WORK / name, more_properties
         self.java = kafka_java(tools.server_jars)
         self.bootstrap = free_address()
 
@@ -106,7 +106,7 @@ class Kafka(Server):
         shutil.rmtree(self.directory, ignore_errors=True)
         self.directory.mkdir(parents=True)
         properties, log = self.directory / "server.properties", self.directory / "server.log"
-        properties.write_text(kafka_properties(self.bootstrap, self.directory / "data"), encoding="utf-8")
+        properties.write_text(kafka_properties(self.bootstrap, self.directory / "data") + self.more_properties, encoding="utf-8")
         with open(self.directory / "format.log", "wb") as out:
             cluster = subprocess.run([*self.java, "kafka.tools.StorageTool", "random-uuid"], check=True,
                                      capture_output=True, text=True).stdout.split()[-1]

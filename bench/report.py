@@ -15,9 +15,9 @@ PUBLISHED = "docs/bench"
 SIZING = "docs/sizing.md"
 #: The columns of the README's table: load, metric and title.
 HEADLINES = [
-    ("produce-100", "records_per_s", "Produce 100 B"),
-    ("produce-1k", "records_per_s", "Produce 1 KB"),
-    ("cold-read", "records_per_s", "Consume 100 B"),
+    ("sustained", "records_per_s", "Sustained"),
+    ("produce-100", "records_per_s", "Produce burst"),
+    ("cold-read", "records_per_s", "Catch-up read"),
     ("end-to-end", "p50_ms", "Median end-to-end latency"),
 ]
 
@@ -39,7 +39,7 @@ def headline(results: Results) -> str:
     where = "; ".join(name if len(machines) == 1 else f"{name} for {', '.join(titles)}" for name, titles in machines.items())
     rows = [[name, *(cell(load, metric, lane) for load, metric, _ in columns)] for lane, name in SYSTEMS.items()]
     figures = table(["System", *(title for _, _, title in columns)], rows)
-    return f"{figures}\n\nRates are records per second for one client. Client and servers shared {where}."
+    return f"{figures}\n\nRates are records of 100 bytes per second. Client and servers shared {where}."
 
 
 def markers(name: str) -> tuple[str, str]:

@@ -16,6 +16,7 @@ from report_database import (network_delay_section, postgres_settings_section, r
 from report_queues import job_features, job_path, queue_backlog, queue_snapshot, share_latency, share_queue, sql_queue
 from report_registry import schema_lookup, schema_registration, schema_validation
 from report_sizing import sizing_section
+from report_steady import neighbour_section, sustained_section
 from report_tables import BACKLOG_MS, SYSTEMS, Run, lane_table, median, number, table
 from soak_report import early, late
 
@@ -30,6 +31,8 @@ def produce_small(run: Run, sizes: Sizes) -> list[str]:
         f"""One producer sends {sizes.small_records:,} records as fast as it can. The Java client is `kafka-producer-perf-test` with its
         default settings and {sizes.java_records:,} records. Plain PostgreSQL loads the gateway's rows into an identical table with one
         binary `COPY`. The gateway writes on two connections, so it can exceed that rate.""",
+        """This is a burst of a few seconds into an empty table, after a warm-up. The same load in other sections can differ by half,
+        for two reasons: rounds this short vary that much on a shared machine, and a gateway without a warm-up is about a sixth slower.""",
         lane_table(run, {"librdkafka (records/s)": "records_per_s", "With `linger.ms=1000` (records/s)": "linger 1 s/records_per_s",
                          "Java (records/s)": "Java/records_per_s"}, COPY_LANES),
         "The next table shows the disk space used, including indexes, relative to the size of the record values.",
@@ -161,8 +164,9 @@ def many_groups(run: Run, sizes: Sizes) -> list[str]:
 
 def idle(run: Run, sizes: Sizes) -> list[str]:
     return [
-        f"Each consumer is assigned one empty partition and sends two Fetch requests per second for {sizes.idle_seconds} seconds.",
-        lane_table(run, IDLE, {"gateway": f"{sizes.idle_consumers:,} in {sizes.idle_groups} groups"}, "Consumers"),
+        f"""Each of {sizes.idle_consumers:,} consumers in {sizes.idle_groups} groups is assigned one empty partition, and sends two Fetch
+        requests per second for {sizes.idle_seconds} seconds. The gateway's values exclude PostgreSQL.""",
+        lane_table(run, IDLE),
     ]
 
 
@@ -297,6 +301,8 @@ def soak(run: Run, _: Sizes) -> list[str]:
 
 #: Heading and content by load name, in page order.
 SECTIONS: dict[str, tuple[str, Callable[[Run, Sizes], list[str]]]] = {
+    "sustained": ("Sustained rate", sustained_section),
+    "neighbour": ("Beside an application", neighbour_section),
     "produce-100": ("Producing 100-byte records", produce_small),
     "produce-1k": ("Producing 1 KB records", produce_large),
     "compressed": ("Compression", compressed),

@@ -22,7 +22,7 @@ from pathlib import Path
 
 import report
 import soak_report
-from load import short
+from load import require_rate, short
 from machine import ROOT, TICKS, WORK, cpu_seconds, cpu_seconds_with_children, facts, resident_bytes
 from postgres import SETTINGS, Postgres
 from run import stored, write
@@ -239,6 +239,7 @@ def main():
         about = {**facts(asked.gateway), "postgres": postgres.version(), "settings": SETTINGS}
         soak.run(length)
         totals = soak.finish()
+    require_rate("the producers", totals["stream"]["sent"] / length.all, asked.rate)
     found = soak_report.found(length, asked.rate, totals, soak.samples)
     if asked.out:
         publish(asked.out, {**about, **found})

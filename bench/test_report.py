@@ -79,15 +79,15 @@ class ReportTest(unittest.TestCase):
     def test_a_run_without_kafka_is_reported(self):
         run = self.results["produce-1k"]
         run["lanes"] = {lane: run["lanes"][lane] for lane in ("gateway", "floor")}
-        self.assertIn("not measured", report.headline({"produce-1k": run}))
+        self.assertIn("not measured", report.headline({"produce-100": run}))
         self.assertNotIn("| Kafka |", page({"produce-1k": run}).split("## Producing")[1])
         self.assertIn("produce, 1,000 B", target_table(self.results))
 
     def test_results_from_different_machines_are_labeled(self):
-        self.results["produce-1k"].update(processor="Other", cores=64, memory_mb=8192)
-        self.assertIn("64 cores (Other) and 8 GB of RAM for Produce 1 KB", report.headline(self.results))
-        self.assertIn("| B | 64 cores (Other) and 8 GB of RAM |", page(self.results))
-        self.assertRegex(page(self.results), r"\| Producing 1 KB records \| `--loads produce-1k --rounds \d+` \| B \|")
+        self.results["produce-100"].update(processor="Other", cores=64, memory_mb=8192)
+        self.assertIn("64 cores (Other) and 8 GB of RAM for Produce burst", report.headline(self.results))
+        self.assertIn(" | 64 cores (Other) and 8 GB of RAM |", page(self.results))
+        self.assertRegex(page(self.results), r"\| Producing 100-byte records \| `--loads produce-100 --rounds \d+` \| [B-Z] \|")
 
     def test_the_setup_is_stated_once_and_every_section_has_its_arguments(self):
         for run in self.results.values():

@@ -1,12 +1,14 @@
 """The loads, in the order in which they run; one file each."""
 
 from . import (cold_read, compressed, connectors, console, delivery, end_to_end, groups_at_tail, growth, held_snapshot, idle,
-               job_features, job_path, many_producers, many_rows, memory, network_delay, network_round_trips, postgres_settings,
+               job_features, job_path, many_producers, many_rows, memory, neighbour, network_delay, network_round_trips, postgres_settings,
                produce, rebalance, replica_reads, round_trip, schema_lookup, schema_registration, schema_validation,
-               share_queue, sizing, sql_queue, startup, stressed_queue, time_partitions, transactions)
+               share_queue, sizing, sql_queue, startup, stressed_queue, sustained, time_partitions, transactions)
 
 ALL = [
     startup.Startup(),
+    sustained.Sustained(),
+    neighbour.Neighbour(),
     produce.Produce100(),
     produce.Produce1K(),
     compressed.Compressed(),

@@ -13,7 +13,7 @@ PARTITIONS = 4
 class ColdRead(Load):
     name = "cold-read"
     limit = 1.0
-    batches_limit = 0.6
+    batches_limit = 1.0
 
     def lanes(self, bench):
         return ["gateway", "floor"] + (["batches", "kafka", "kafka-flush", "gateway, Java", "batches, Java", "kafka, Java"] if bench.kafka else [])

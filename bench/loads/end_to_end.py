@@ -10,7 +10,7 @@ It has a shorter one, and the report says how many went through.
 
 import contextlib
 
-from load import Load, Row, listed, milliseconds, thousands
+from load import PAUSED_RATE_SHARE, Load, Row, listed, milliseconds, require_rate, thousands
 from peers import BATCHES, gateway_on_new_database
 
 RATE = 1_000
@@ -50,6 +50,7 @@ class EndToEnd(Load):
         sizes = bench.sizes
         latencies, rate = bench.clients.end_to_end(
             server.bootstrap, server.topic(4, config), 100, RATE, sizes.end_to_end_warm_up_seconds, seconds or sizes.end_to_end_seconds)
+        require_rate("the producer", rate, RATE, PAUSED_RATE_SHARE)
         latencies.sort()
         measured = {
             "p50_ms": percentile(latencies, 50), "p99_ms": percentile(latencies, 99), "sent_per_s": rate,

@@ -4,7 +4,7 @@ import contextlib
 import time
 
 from clients import LIBRDKAFKA_DEFAULTS
-from load import Load, Row, thousands
+from load import PAUSED_RATE_SHARE, Load, Row, require_rate, thousands
 from peers import Gateway, new_database
 
 PARTITIONS = 4
@@ -33,6 +33,7 @@ class GroupsAtTail(Load):
                 with bench.clients.endless_producers(1, gateway.bootstrap, topic, 100, LIBRDKAFKA_DEFAULTS, rate=RATE):
                     time.sleep(bench.sizes.tail_seconds)
                 sent = gateway.records(topic, PARTITIONS)
+                require_rate("the producer", sent / bench.sizes.tail_seconds, RATE, PAUSED_RATE_SHARE)
                 for consumer in consumers:
                     received = consumer.stop()
                     # At the tail: of what was sent, all but the last moment's.

@@ -8,21 +8,24 @@ only send heartbeats.
 import time
 
 from load import Load, Row
+from machine import cpu_seconds, resident_bytes
 from peers import gateway_on_new_database
 
 
 class Idle(Load):
     name = "idle"
     most_rounds = 1
-    cpu_limit_percent = 6
     statements_limit = 10
     resident_limit_mb = 150
 
     def lanes(self, bench):
-        return ["gateway"]
+        return ["gateway", *(["kafka"] if bench.kafka else [])]
 
     def measure(self, bench, lane, prepared):
         number, groups = bench.sizes.idle_consumers, bench.sizes.idle_groups
+        if lane == "kafka":
+            with bench.clients.idle_consumers(bench.kafka.bootstrap, bench.kafka.topic(number // groups), number, groups):
+                return kafka_idle_cost(bench.kafka.process.process.pid, bench.sizes.idle_seconds)
         with gateway_on_new_database(bench, "idle") as gateway:
             topic = gateway.topic(number // groups)
             with bench.clients.idle_consumers(gateway.bootstrap, topic, number, groups):
@@ -33,8 +36,8 @@ class Idle(Load):
         load = f"idle, {consumers:,.0f} consumers in {groups:.0f} groups"
         value = {name: found.median("gateway", name) for name in ("cpu_percent", "statements_per_s", "resident_mb")}
         return [
-            Row(load=f"{load}: processor", figure=f"< {self.cpu_limit_percent} % of a core", value=value["cpu_percent"],
-                unit="%", limit=self.cpu_limit_percent, at_least=False, behind="each consumer fetches from a partition of its own"),
+            Row(load=f"{load}: processor", figure="≤ 1 × kafka", value=found.ratio("cpu_percent", "gateway", "kafka"),
+                unit="×", limit=1, at_least=False, behind=f"{value['cpu_percent']:.0f} % of a core"),
             Row(load=f"{load}: statements", figure=f"< {self.statements_limit} a second", value=value["statements_per_s"],
                 unit="/s", limit=self.statements_limit, at_least=False, behind="by pg_stat_statements"),
             Row(load=f"{load}: memory", figure=f"< {self.resident_limit_mb} MB", value=value["resident_mb"],
@@ -57,6 +60,14 @@ def idle_cost(gateway, seconds):
     cpu, statements, seconds = gateway.cpu_seconds() - cpu, gateway.statements() - statements, time.monotonic() - started
     return {"cpu_percent": cpu / seconds * 100, "statements_per_s": statements / seconds,
             "resident_mb": gateway.resident_bytes() / 1e6}
+
+
+def kafka_idle_cost(pid: int, seconds: int) -> dict[str, float]:
+    """After twice as long a wait, in which the JVM compiles the code of these requests."""
+    time.sleep(2 * seconds)
+    cpu, started = cpu_seconds(pid), time.monotonic()
+    time.sleep(seconds)
+    return {"cpu_percent": (cpu_seconds(pid) - cpu) / (time.monotonic() - started) * 100, "resident_mb": resident_bytes(pid) / 1e6}
 
 
 def settle(gateway):

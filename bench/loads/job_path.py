@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from load import Found, Row, Sizes, milliseconds, thousands
+from load import Found, Row, Sizes, milliseconds, require_rate, thousands
 from queue_driver import PER_CALL, Queues, install_pgmq
 from queue_load import AgedQueueLoad, Lane, drain, open_pools, records_per_round, vacuum
 
@@ -27,7 +27,10 @@ class PathLane(Lane):
     def take(self, sizes: Sizes) -> dict[str, float]:
         """A paced round lasts one second."""
         rate = sizes.job_paced_per_s if self.is_paced else 0
-        return self.queue.call(f"path {self.pool} {rate or records_per_round(sizes, self.per_call)} {self.per_call} {rate}")
+        measured = self.queue.call(f"path {self.pool} {rate or records_per_round(sizes, self.per_call)} {self.per_call} {rate}")
+        # The rate includes the latency of the last job, which is a large part of so short a round.
+        require_rate(f"the {self.pool} workers", measured["records_per_s"], rate, share=0.5)
+        return measured
 
 
 class JobPath(AgedQueueLoad):

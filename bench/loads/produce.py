@@ -5,7 +5,7 @@ second). The floor is one COPY and its commit, of the rows that the gateway wrot
 tables, with their indexes, and in the WAL is set beside the values that were sent.
 """
 
-from floor import SCHEMA, copy_batches_in, copy_in, export_batches, export_rows
+from floor import MESSAGE, SCHEMA, copy_batches_in, copy_in, export_batches, export_rows
 from load import Load, Row, listed, thousands, times
 from peers import BATCHES, gateway_on_new_database
 
@@ -41,6 +41,7 @@ class Produce(Load):
         if lane.startswith("kafka"):
             return self.send(bench, bench.kafka.of(lane), lane)
         with gateway_on_new_database(bench, "produce") as gateway:
+            self.warm_up(bench, gateway, lane)
             before = written(bench, gateway.database)
             measured = self.send(bench, gateway, lane)
             if lane == "gateway":
@@ -51,6 +52,13 @@ class Produce(Load):
                 measured |= {name: (after - of_before) / sent for (name, after), of_before in
                              zip(written(bench, gateway.database).items(), before.values())}
             return measured
+
+    def warm_up(self, bench, gateway, lane: str) -> None:
+        """Kafka is a broker that has been running. A new gateway has yet to open its connections and to allocate its buffers."""
+        topic = gateway.topic(PARTITIONS, BATCHES if lane == "batches" else None)
+        bench.clients.produce(gateway.bootstrap, topic, self.size, self.records(bench) // 4)
+        bench.postgres.psql(gateway.database, f"TRUNCATE {MESSAGE}")
+        bench.postgres.settle()
 
     def send(self, bench, server, lane):
         topic = server.topic(PARTITIONS, BATCHES if lane == "batches" else None)
@@ -82,6 +90,10 @@ class Produce(Load):
                     limit=limit, at_least=True, value=batches, unit="×",
                     behind=f"{thousands(found.median('batches', 'records_per_s'))} records/s, "
                            f"{name} {thousands(found.median(peer, 'records_per_s'))}"))
+        if java := found.ratio("records_per_s", "gateway, Java", "kafka, Java"):
+            rows.append(Row(
+                load=f"produce, {self.size:,} B, Java client with default settings", figure="≥ 0.6 × kafka", limit=0.6, at_least=True,
+                value=java, unit="×", behind=f"{thousands(found.median('gateway, Java', 'records_per_s'))} records/s"))
         if self.storage_limits:
             for (name, what), limit in zip(WRITTEN.items(), self.storage_limits):
                 rows.append(Row(

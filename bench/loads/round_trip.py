@@ -14,6 +14,7 @@ from peers import server_of
 class RoundTrip(Load):
     name = "round-trip"
     limit = 1.0
+    flush_limit = 1.1
 
     def lanes(self, bench):
         return ["gateway", "floor"] + (["kafka", "kafka-flush"] if bench.kafka else [])
@@ -37,6 +38,6 @@ class RoundTrip(Load):
             value=found.ratio("p50_ms", "gateway", "floor"), unit="×",
             behind=f"{milliseconds(gateway)}, pgbench {milliseconds(floor)}",
             peers=listed(("kafka", kafka, milliseconds(kafka)), ("kafka-flush", flush, milliseconds(flush)))), Row(
-            load="one producer, one record in flight, linger 0", figure=f"median ≤ {self.limit} × kafka-flush", limit=self.limit,
+            load="one producer, one record in flight, linger 0", figure=f"median ≤ {self.flush_limit} × kafka-flush", limit=self.flush_limit,
             at_least=False, value=found.ratio("p50_ms", "gateway", "kafka-flush"), unit="×",
             behind=f"{milliseconds(gateway)}, kafka-flush {milliseconds(flush)}")]

@@ -4,7 +4,7 @@ import contextlib
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from load import Found, Row, Sizes
+from load import Found, Row, Sizes, require_rate
 from peers import gateway_on_new_database
 from queue_driver import PER_CALL, Queue, Queues
 from queue_load import Lane, QueueLoad, backlog_for, drain, open_pools, throughput_target, vacuum, warm_up
@@ -74,6 +74,7 @@ class QueueSnapshot(StressedQueue):
                 queue.call(f"flow {bench.sizes.queue_flow_per_s}")
             bench.shared_wait.wait(bench.sizes.held_seconds, then=lambda: bench.extra(
                 self.name, "flow_per_s", min(queue.call("stop")["flow_per_s"] for queue in queues.values())))
+            require_rate("the slowest group", bench.extras[self.name]["flow_per_s"], bench.sizes.queue_flow_per_s)
             # The later vacuum must be short: paused share consumers prefetch from the backlog, and their locks expire.
             vacuum(bench, *SIDES)
             for queue in queues.values():
