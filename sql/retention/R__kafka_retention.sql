@@ -355,6 +355,14 @@ BEGIN
 END
 $$;
 
+-- step: the payload bytes that one call deletes
+-- Deleting a value writes about as much WAL as storing it, and producers' commits wait until that WAL is flushed.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_max_deleted_bytes()
+RETURNS bigint
+LANGUAGE sql IMMUTABLE AS $$
+    SELECT 8 * 1024 * 1024::bigint
+$$;
+
 -- step: deleting expired rows and their leases
 -- in_range is the condition on m.enqueued_at that selects their time partition. The arrays are passed through subqueries,
 -- because the planner would otherwise estimate each element.
@@ -412,12 +420,13 @@ SET jit = off
 AS $$
 DECLARE
     enough CONSTANT timestamptz := clock_timestamp() + interval '100 milliseconds';
+    bytes  bigint := 0;
     part   record;
     gone   record;
     these  record;
 BEGIN
     -- For plpgsql_check, which cannot derive the result of a dynamic statement.
-    PERFORM 'PRAGMA:TYPE: gone (ctids tid[], ids bigint[], topics bigint[], partitions int[], seqs bigint[], relations oid[])';
+    PERFORM 'PRAGMA:TYPE: gone (ctids tid[], ids bigint[], topics bigint[], partitions int[], seqs bigint[], relations oid[], sizes bigint[], bytes float8)';
     deleted := 0;
     IF "position" IS NULL THEN
         UPDATE __SCHEMA__.__PREFIX___kafka_partition k
@@ -435,9 +444,11 @@ BEGIN
                      WHERE r.lower_at >= coalesce("position", '-infinity') LOOP
             EXECUTE format('
                 SELECT array_agg(m.ctid) AS ctids, array_agg(m.id) AS ids, array_agg(m.topic_id) AS topics,
-                       array_agg(m.partition_id) AS partitions, array_agg(m.enqueue_seq) AS seqs, array_agg(m.relation) AS relations
+                       array_agg(m.partition_id) AS partitions, array_agg(m.enqueue_seq) AS seqs, array_agg(m.relation) AS relations,
+                       array_agg(m.payload_bytes) AS sizes, sum(m.payload_bytes::float8) AS bytes
                   FROM (SELECT m.* FROM __SCHEMA__.__PREFIX___kafka_partition k
-                         CROSS JOIN LATERAL (SELECT m.tableoid AS relation, m.ctid, m.id, m.topic_id, m.partition_id, m.enqueue_seq
+                         CROSS JOIN LATERAL (SELECT m.tableoid AS relation, m.ctid, m.id, m.topic_id, m.partition_id, m.enqueue_seq,
+                                                    m.payload_bytes
                                                FROM __SCHEMA__.__PREFIX___message m
                                               WHERE m.topic_id = k.topic_id AND m.partition_id = k.partition_id
                                                 AND m.enqueue_seq > k.deleted_seq AND m.enqueue_seq < k.delete_before_seq
@@ -446,6 +457,14 @@ BEGIN
                                               ORDER BY m.enqueue_seq LIMIT $1) m
                          WHERE k.delete_before_seq IS NOT NULL LIMIT $1) m', part.rows)
                INTO gone USING most - deleted, EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_retained);
+            bytes := bytes + coalesce(gone.bytes, 0);
+            IF bytes > __SCHEMA__.__PREFIX___kafka_max_deleted_bytes() THEN
+                SELECT gone.ctids[:s.n], gone.ids[:s.n], gone.topics[:s.n], gone.partitions[:s.n], gone.seqs[:s.n], gone.relations[:s.n]
+                  INTO gone.ctids, gone.ids, gone.topics, gone.partitions, gone.seqs, gone.relations
+                  FROM (SELECT row_number() OVER running AS n, sum(size) OVER running AS total FROM unnest(gone.sizes) size
+                        WINDOW running AS (ROWS UNBOUNDED PRECEDING)) s
+                 WHERE s.total >= __SCHEMA__.__PREFIX___kafka_max_deleted_bytes() OR s.n = cardinality(gone.sizes) LIMIT 1;
+            END IF;
             -- All at once, or topic by topic if a trigger or a foreign key of the database's owner keeps some.
             BEGIN
                 PERFORM __SCHEMA__.__PREFIX___kafka_delete_rows(part.rows, gone.ids, gone.relations, gone.ctids) WHERE gone.ids IS NOT NULL;
@@ -465,7 +484,7 @@ BEGIN
             END;
             deleted := deleted + coalesce(cardinality(gone.ids), 0);
             -- Not before something was done, however slow the server is.
-            IF deleted >= most THEN
+            IF deleted >= most OR bytes > __SCHEMA__.__PREFIX___kafka_max_deleted_bytes() THEN
                 -- There may be more in this range.
                 UPDATE __SCHEMA__.__PREFIX___kafka_partition k SET deleted_seq = done.seq
                   FROM (SELECT d.topic_id, d.partition_id, max(d.seq) AS seq
@@ -511,9 +530,13 @@ BEGIN
                   WHERE NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = d.topic_id AND t.kafka_deleted_at IS NULL)
                   ORDER BY d.topic_id LOOP
       BEGIN
-        SELECT m.partition_id, m.enqueue_seq INTO last FROM __SCHEMA__.__PREFIX___message m
-         WHERE m.topic_id = topic.topic_id AND (m.partition_id, m.enqueue_seq) > (topic.partition_id, topic.deleted_seq)
-         ORDER BY m.partition_id, m.enqueue_seq OFFSET most - deleted - 1 LIMIT 1;
+        SELECT m.partition_id, m.enqueue_seq INTO last
+          FROM (SELECT m.partition_id, m.enqueue_seq, row_number() OVER running AS n, sum(m.payload_bytes) OVER running AS bytes
+                  FROM (SELECT m.partition_id, m.enqueue_seq, m.payload_bytes FROM __SCHEMA__.__PREFIX___message m
+                         WHERE m.topic_id = topic.topic_id AND (m.partition_id, m.enqueue_seq) > (topic.partition_id, topic.deleted_seq)
+                         ORDER BY m.partition_id, m.enqueue_seq LIMIT most - deleted) m
+                WINDOW running AS (ORDER BY m.partition_id, m.enqueue_seq ROWS UNBOUNDED PRECEDING)) m
+         WHERE m.n = most - deleted OR m.bytes >= __SCHEMA__.__PREFIX___kafka_max_deleted_bytes() LIMIT 1;
         -- Leases before messages, as pgQueue's acknowledgement locks them.
         DELETE FROM __SCHEMA__.__PREFIX___message_group_lease l USING __SCHEMA__.__PREFIX___message m
          WHERE m.topic_id = topic.topic_id AND (m.partition_id, m.enqueue_seq) > (topic.partition_id, topic.deleted_seq)

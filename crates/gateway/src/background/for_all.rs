@@ -15,7 +15,7 @@ use super::ready::advance_sequences;
 use crate::{
     config::Switch,
     operations::Shared,
-    runtime::periodic::{Next, Periodic, never},
+    runtime::periodic::{Next, Periodic, always, never},
 };
 
 const SLOT: i32 = 0;
@@ -71,7 +71,8 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 17] = [
     Periodic {
         name: "free disk space",
         period: |_| Duration::from_secs(2),
-        turn: slot_is_owned,
+        // Only the gateway that runs the server sees its volume.
+        turn: always,
         wake: never,
         run: |shared| Box::pin(free_disk_space(shared)),
     },

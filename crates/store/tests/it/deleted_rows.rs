@@ -109,3 +109,25 @@ async fn a_message_is_found_by_its_id_also_where_pages_are_used_again() {
         assert!(read < 20, "{profile}: {read} pages");
     }
 }
+
+#[tokio::test]
+async fn large_rows_are_deleted_a_few_megabytes_at_a_time() {
+    let database = TestDatabase::new().await;
+    let mut sql = database.connection().await;
+    yesterday(&mut sql).await;
+    let expired = topic(&database, "expired", 2, &[], "retention_max_age_seconds = 60").await;
+    let deleted = topic(&database, "deleted", 2, &[], "topic_name = topic_name").await;
+    for (topic, partition) in [&expired, &deleted].into_iter().flat_map(|topic| [(topic, 0), (topic, 1)]) {
+        write(&mut sql, topic, partition, 1..=21, -10).await;
+    }
+    run(&mut sql, "UPDATE queue.metadata_queue_message SET payload = repeat('x', 1024 * 1024)::bytea").await;
+    let store = clock(&database, 1_000).await;
+    assert_eq!(moved(&store).await.len(), 2);
+    run(&mut sql, "DELETE FROM queue.metadata_queue_topic WHERE topic_name = 'deleted'").await;
+    for call in ["delete_expired(10000, NULL)", "delete_orphans(10000)"] {
+        assert_eq!(number(&mut sql, &format!("SELECT deleted FROM queue.metadata_queue_kafka_{call}")).await, 8);
+    }
+    assert_eq!(store.retention.delete_rows(10_000).await.unwrap(), 32);
+    assert_eq!(store.retention.delete_orphans(10_000).await.unwrap(), 34);
+    assert_eq!(texts(&mut sql, "SELECT enqueue_seq::text FROM queue.metadata_queue_message").await, ["21", "21"]);
+}
