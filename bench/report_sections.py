@@ -31,8 +31,8 @@ def produce_small(run: Run, sizes: Sizes) -> list[str]:
         f"""One producer sends {sizes.small_records:,} records as fast as it can. The Java client is `kafka-producer-perf-test` with its
         default settings and {sizes.java_records:,} records. Plain PostgreSQL loads the gateway's rows into an identical table with one
         binary `COPY`. The gateway writes on two connections, so it can exceed that rate.""",
-        """This is a burst of a few seconds into an empty table, after a warm-up. The same load in other sections can differ by half,
-        for two reasons: rounds this short vary that much on a shared machine, and a gateway without a warm-up is about a sixth slower.""",
+        """This is a burst of a few seconds into an empty table. The same load in other sections can differ by half, for two reasons:
+        rounds this short vary that much on a shared machine, and a gateway that has just started is about a sixth slower.""",
         lane_table(run, {"librdkafka (records/s)": "records_per_s", "With `linger.ms=1000` (records/s)": "linger 1 s/records_per_s",
                          "Java (records/s)": "Java/records_per_s"}, COPY_LANES),
         "The next table shows the disk space used, including indexes, relative to the size of the record values.",

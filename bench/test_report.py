@@ -1,6 +1,7 @@
 """Tests of the generated benchmark page and README block. They run no benchmark."""
 
 import json
+import re
 import tempfile
 import unittest
 from pathlib import Path
@@ -86,8 +87,8 @@ class ReportTest(unittest.TestCase):
     def test_results_from_different_machines_are_labeled(self):
         self.results["produce-100"].update(processor="Other", cores=64, memory_mb=8192)
         self.assertIn("64 cores (Other) and 8 GB of RAM for Produce burst", report.headline(self.results))
-        self.assertIn(" | 64 cores (Other) and 8 GB of RAM |", page(self.results))
-        self.assertRegex(page(self.results), r"\| Producing 100-byte records \| `--loads produce-100 --rounds \d+` \| [B-Z] \|")
+        label = re.findall(r"\| ([A-Z]) \| 64 cores \(Other\) and 8 GB of RAM \|", page(self.results))[0]
+        self.assertRegex(page(self.results), rf"\| Producing 100-byte records \| `--loads produce-100 --rounds \d+` \| {label} \|")
 
     def test_the_setup_is_stated_once_and_every_section_has_its_arguments(self):
         for run in self.results.values():
