@@ -49,7 +49,7 @@ pub use connectors::{
     Change, ChangeCursor, Changes, Chunk, Connector, ConnectorCommand, ConnectorError, ConnectorStatus, Connectors,
     OutgoingRecord, Publication, SinkBatch, SinkOffsets, SnapshotProgress,
 };
-pub use contention::WriteLimits;
+pub use contention::{TableSpace, WriteLimits};
 pub use conversion::Conversion;
 pub use database::{PoolUse, Tables};
 pub use error::{Backoff, StoreError};
@@ -77,7 +77,7 @@ pub use registry::{
     StoredSchema, Subject, VersionFilter, Visibility,
 };
 pub use replicas::{ReplicaReads, ReplicaState, ReplicaStatus, Replicas};
-pub use retention::{Abandoned, ExpiredRecords, Removed, Retention, TableSpace};
+pub use retention::{Abandoned, ExpiredRecords, Removed, Retention};
 pub use schema::{
     AccessLevel, ConnectionLimit, CredentialAccess, Drift, DriftReport, MigrateReport, OldestSnapshot,
     PartitionInterval, PartitionManager, Schema, SchemaProfile, SchemaStatus, ServerLoad, TableUsage, TimeCoverage,

@@ -2,7 +2,15 @@ use std::time::Instant;
 
 use futures::future::BoxFuture;
 
-use crate::{error::StoreError, retention::TableSpace};
+use crate::error::StoreError;
+
+/// Bytes in a time partition. Free space in one of its two files is of no use to the other.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct TableSpace {
+    pub table_bytes: u64,
+    /// For values of more than about 2 KB.
+    pub toast_bytes: u64,
+}
 
 /// The conditions that a serving gateway places on writes.
 pub trait WriteLimits: Send + Sync {

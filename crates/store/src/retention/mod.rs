@@ -12,4 +12,3 @@ mod warnings;
 pub use handle::{ExpiredRecords, Retention};
 pub use registrations::Abandoned;
 pub use run::Removed;
-pub use space::TableSpace;

@@ -9,7 +9,7 @@ use std::{
 use sqlx::{AssertSqlSafe, Connection, Row};
 
 use super::handle::Retention;
-use crate::error::StoreError;
+use crate::{contention::TableSpace, error::StoreError};
 
 /// The limits of a routine rewrite, which delays every query that opens the time partition.
 const MAX_COPIED_BYTES: i64 = 32 * 1024 * 1024;
@@ -23,14 +23,6 @@ const URGENT_RETRY_AFTER: Duration = Duration::from_secs(10);
 /// The function of the extension `pg_freespacemap`, without leaving the extension in the database.
 const CREATE_FREE_BYTES: &str = "CREATE FUNCTION pg_temp.free_bytes(regclass, bigint) RETURNS smallint \
     LANGUAGE C STRICT AS '$libdir/pg_freespacemap', 'pg_freespace'";
-
-/// Bytes in a time partition. Free space in one of its two files is of no use to the other.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct TableSpace {
-    pub table_bytes: u64,
-    /// For values of more than about 2 KB.
-    pub toast_bytes: u64,
-}
 
 /// The latest measurement of each time partition, so that an unchanged one is not read in every run.
 #[derive(Default)]

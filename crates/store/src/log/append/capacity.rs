@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::types::Append;
-use crate::{record::StorageFormat, retention::TableSpace};
+use crate::{contention::TableSpace, record::StorageFormat};
 
 /// A batch beyond either limit is written in a transaction of its own.
 const LARGE_ROWS: usize = 20_000;
