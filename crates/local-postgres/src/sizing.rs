@@ -34,7 +34,6 @@ pub fn sized_settings(dir: &Path) -> Vec<(String, String)> {
         ("default_statistics_target", (memory_mib / 16).clamp(10, 100).to_string()),
         // New rows can use the space of deleted ones only after a vacuum.
         ("autovacuum_naptime", "15s".to_owned()),
-        ("autovacuum_vacuum_cost_limit", "2000".to_owned()),
         ("max_wal_size", format!("{}MB", Volume::of(dir).map_or(1024, |volume| volume.max_wal_mib(dir)))),
         // On a small volume, frequent checkpoints are intended.
         ("checkpoint_warning", "0".to_owned()),

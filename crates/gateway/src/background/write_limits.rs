@@ -37,6 +37,10 @@ impl WriteLimits for GatewayLimits {
         self.shared.upgrade().map_or(Ok(()), |shared| shared.limits.disk.reserve(needed))
     }
 
+    fn is_disk_low(&self) -> bool {
+        self.shared.upgrade().and_then(|shared| shared.limits.disk.volume()).is_some_and(|volume| volume.is_low())
+    }
+
     fn reserve_for_commit(&self, bytes: usize) -> BoxFuture<'_, Reservation> {
         Box::pin(async move {
             let Some(shared) = self.shared.upgrade() else { return Box::new(()) as Reservation };

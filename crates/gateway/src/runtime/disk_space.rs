@@ -56,7 +56,8 @@ impl DiskSpace {
     pub(crate) fn volume(&self) -> Option<Volume> {
         let stats = statvfs(self.dir.as_deref()?).ok().filter(|stats| stats.blocks() > 0)?;
         let bytes = |blocks: u64| blocks.saturating_mul(u64::from(stats.fragment_size()));
-        let margin_bytes = (bytes(stats.blocks().into()) / 8).clamp(16 * MIB, 256 * MIB);
+        let total = bytes(stats.blocks().into());
+        let margin_bytes = (total / 8).clamp((total / 4).min(64 * MIB), 256 * MIB);
         Some(Volume { available_bytes: bytes(stats.blocks_available().into()), margin_bytes })
     }
 
@@ -102,7 +103,7 @@ impl State {
         let TableSpace { table_bytes, toast_bytes } = self.reusable;
         let growth = needed.table_bytes.saturating_sub(table_bytes) + needed.toast_bytes.saturating_sub(toast_bytes);
         // Rows that fit into the files still need WAL and index entries.
-        let required = if growth == 0 { volume.margin_bytes / 4 } else { volume.margin_bytes + growth };
+        let required = if growth == 0 { volume.margin_bytes / 2 } else { volume.margin_bytes + growth };
         if volume.available_bytes < required {
             return false;
         }
@@ -126,8 +127,8 @@ mod tests {
         assert!(!state.admit(volume(129), space(10, 20)));
         state.reusable = space(50, 0);
         assert!(!state.admit(volume(99), space(10, 20)), "large values cannot use the table's free space");
-        assert!(!state.admit(volume(24), space(30, 0)), "no space for the WAL");
-        assert!(state.admit(volume(25), space(30, 0)));
-        assert!(!state.admit(volume(25), space(30, 0)), "the first write has used the space");
+        assert!(!state.admit(volume(49), space(30, 0)), "no space for the WAL");
+        assert!(state.admit(volume(50), space(30, 0)));
+        assert!(!state.admit(volume(50), space(30, 0)), "the first write has used the space");
     }
 }

@@ -26,6 +26,9 @@ pub trait WriteLimits: Send + Sync {
     /// [`StoreError::DiskFull`].
     fn reserve_disk(&self, needed: TableSpace) -> Result<(), StoreError>;
 
+    /// Whether the database's volume is known to be low on space. The gateway's role is then a superuser.
+    fn is_disk_low(&self) -> bool;
+
     /// Waits for memory to decompress a batch of a committing transaction. Dropping the result releases the memory.
     fn reserve_for_commit(&self, bytes: usize) -> BoxFuture<'_, Box<dyn Send + Sync>>;
 }

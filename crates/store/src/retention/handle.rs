@@ -154,7 +154,7 @@ impl Retention {
         let (mut deleted, mut position) = (0, None);
         loop {
             let row = while_contended!(self.row(statement(position.clone())).await)?;
-            deleted += row.try_get::<i64, _>("deleted")?.unsigned_abs();
+            deleted += self.finish_step(&row).await?;
             position = row.try_get("position")?;
             if position.is_none() {
                 return Ok(deleted);
@@ -171,7 +171,7 @@ impl Retention {
         let mut deleted = 0;
         loop {
             let row = while_contended!(self.delete_some_orphans(most).await)?;
-            deleted += row.try_get::<i64, _>("deleted")?.unsigned_abs();
+            deleted += self.finish_step(&row).await?;
             if row.try_get("is_done")? {
                 return Ok(deleted);
             }

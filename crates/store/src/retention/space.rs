@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use sqlx::{AssertSqlSafe, Connection, Row};
+use sqlx::{AssertSqlSafe, Connection, Row, postgres::PgRow};
 
 use super::handle::Retention;
 use crate::{contention::TableSpace, error::StoreError};
@@ -49,12 +49,12 @@ impl Retention {
         self.shrink(MAX_COPIED_BYTES, false).await
     }
 
-    /// The same for any time partition whose rows fit into half of the free disk space.
+    /// The same for any time partition whose rows fit into a quarter of the free disk space. The copy writes as much WAL.
     ///
     /// # Errors
     /// As every statement.
     pub async fn shrink_urgently(&self, available_bytes: u64) -> Result<Vec<String>, StoreError> {
-        self.shrink(i64::try_from(available_bytes / 2).unwrap_or(i64::MAX), true).await
+        self.shrink(i64::try_from(available_bytes / 4).unwrap_or(i64::MAX), true).await
     }
 
     async fn shrink(&self, max_bytes: i64, is_urgent: bool) -> Result<Vec<String>, StoreError> {
@@ -100,14 +100,27 @@ impl Retention {
         Ok(row.try_get::<Option<i64>, _>("freed_bytes")?.is_some_and(|bytes| bytes > 0))
     }
 
+    /// Returns the number of rows that a step has deleted. Deleting writes WAL faster than automatic checkpoints recycle it.
+    pub(super) async fn finish_step(&self, step: &PgRow) -> Result<u64, StoreError> {
+        let deleted = step.try_get::<i64, _>("deleted")?.unsigned_abs();
+        if deleted > 0 && self.db.contention().limits.get().is_some_and(|limits| limits.is_disk_low()) {
+            sqlx::raw_sql("CHECKPOINT").execute(&mut *self.db.acquire_for_coordination().await?).await?;
+        }
+        Ok(deleted)
+    }
+
     /// Vacuums `message` without waiting for autovacuum. Needs a direct connection of the table's owner.
     ///
     /// # Errors
     /// As every statement.
-    pub async fn vacuum(&self) -> Result<(), StoreError> {
+    pub async fn vacuum(&self, available_bytes: u64) -> Result<(), StoreError> {
         let mut connection = self.db.connect_alone().await?;
-        let vacuum = format!("VACUUM (INDEX_CLEANUP ON, SKIP_LOCKED) {}", self.db.tables().message);
-        for statement in ["SET statement_timeout = 0".to_owned(), vacuum] {
+        let vacuum = format!("VACUUM (INDEX_CLEANUP ON, SKIP_LOCKED, PARALLEL 0) {}", self.db.tables().message);
+        // Each unit allows about 200 KB of WAL per second, so checkpoints have several seconds to keep up.
+        let cost_limit = (available_bytes / (1024 * 1024)).clamp(20, 10_000);
+        let settings =
+            format!("SET statement_timeout = 0; SET vacuum_cost_delay = 2; SET vacuum_cost_limit = {cost_limit}");
+        for statement in [settings, vacuum] {
             sqlx::raw_sql(AssertSqlSafe(statement)).execute(&mut connection).await?;
         }
         Ok(connection.close().await?)
