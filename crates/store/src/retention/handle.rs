@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use sqlx::{Connection, Row, postgres::PgRow};
+use sqlx::{AssertSqlSafe, Connection, Row, postgres::PgRow};
 
 use super::{space::Measurements, statements::RetentionStatements};
 use crate::{
@@ -180,12 +180,22 @@ impl Retention {
 
     /// A topic that waited for its rows looks for them once more when it goes, and passes by all that are deleted.
     async fn delete_some_orphans(&self, most: u32) -> Result<PgRow, StoreError> {
+        self.row_within(Duration::from_secs(600), self.statements.delete_orphans().bind(i64::from(most))).await
+    }
+
+    /// Runs a statement with its own `statement_timeout`.
+    async fn rows_within(&self, timeout: Duration, statement: Statement<'_>) -> Result<Vec<PgRow>, StoreError> {
         let mut connection = self.db.acquire_for_coordination().await?;
         let mut transaction = connection.begin().await?;
-        sqlx::raw_sql("SET LOCAL statement_timeout = '10min'").execute(&mut *transaction).await?;
-        let row = self.statements.delete_orphans().bind(i64::from(most)).fetch_one(&mut *transaction).await?;
+        let set_timeout = format!("SET LOCAL statement_timeout = {}", timeout.as_millis());
+        sqlx::raw_sql(AssertSqlSafe(set_timeout)).execute(&mut *transaction).await?;
+        let rows = statement.fetch_all(&mut *transaction).await?;
         transaction.commit().await?;
-        Ok(row)
+        Ok(rows)
+    }
+
+    pub(super) async fn row_within(&self, timeout: Duration, statement: Statement<'_>) -> Result<PgRow, StoreError> {
+        Ok(self.rows_within(timeout, statement).await?.pop().ok_or(sqlx::Error::RowNotFound)?)
     }
 
     pub(super) async fn row(&self, statement: Statement<'_>) -> Result<PgRow, StoreError> {
@@ -253,13 +263,9 @@ impl Retention {
         floor: Duration,
         step: &Step,
     ) -> Result<Vec<ExpiredRecords>, StoreError> {
-        let mut connection = self.db.acquire_for_coordination().await?;
-        let mut transaction = connection.begin().await?;
-        sqlx::raw_sql("SET LOCAL statement_timeout = '1h'").execute(&mut *transaction).await?;
         let statement = statement.bind(floor.as_secs_f64()).bind(&step.rules);
         let statement = statement.bind(step.first_partition).bind(step.last_partition);
-        let rows = statement.fetch_all(&mut *transaction).await?;
-        transaction.commit().await?;
+        let rows = self.rows_within(Duration::from_secs(3_600), statement).await?;
         rows.iter().map(|row| ExpiredRecords::read(row, step)).collect()
     }
 }

@@ -91,12 +91,7 @@ impl Retention {
         if row.try_get::<Option<bool>, _>("is_sparse")? != Some(true) {
             return Ok(false);
         }
-        let mut connection = self.db.acquire_for_coordination().await?;
-        let mut transaction = connection.begin().await?;
-        let set_timeout = format!("SET LOCAL statement_timeout = {}", timeout.as_millis());
-        sqlx::raw_sql(AssertSqlSafe(set_timeout)).execute(&mut *transaction).await?;
-        let row = self.statements.shrink().bind(relation).fetch_one(&mut *transaction).await?;
-        transaction.commit().await?;
+        let row = self.row_within(timeout, self.statements.shrink().bind(relation)).await?;
         Ok(row.try_get::<Option<i64>, _>("freed_bytes")?.is_some_and(|bytes| bytes > 0))
     }
 
