@@ -735,7 +735,8 @@ BEGIN
     PERFORM m.* FROM __SCHEMA__.__PREFIX___kafka_retention_steps() s CROSS JOIN LATERAL
         __SCHEMA__.__PREFIX___kafka_move_log_starts(at, interval '2 minutes', s.rules, s.first_partition, s.last_partition) m;
     LOOP
-        SELECT d."position", d.deleted INTO "position", part FROM __SCHEMA__.__PREFIX___kafka_delete_expired(most - deleted, "position") d;
+        -- A call lists this many rows before it applies its byte limit, and the next call lists the rest again.
+        SELECT d."position", d.deleted INTO "position", part FROM __SCHEMA__.__PREFIX___kafka_delete_expired(least(most - deleted, 10000), "position") d;
         deleted := deleted + part;
         EXIT WHEN "position" IS NULL OR deleted >= most;
     END LOOP;
