@@ -194,6 +194,7 @@ fn dev_starts_a_postgres_of_its_own() {
         let mut child = gateway(&arguments).stderr(Stdio::null()).spawn().unwrap();
         wait_for_line(&mut child, "kcat -P -b 127.0.0.1:");
         let url = std::fs::read_to_string(dir.0.join("url")).unwrap();
+        assert!(url.starts_with("postgres://"));
         let checked = text(&gateway(&["check", "--database-url", url.trim()]).output().unwrap().stdout);
         assert_eq!(terminate(&mut child), Some(0));
         assert!(checked.ends_with("usable\n") && !checked.contains("\ntuning"), "{checked}");
