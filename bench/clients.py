@@ -10,6 +10,7 @@ import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import IO, Optional
 
 from machine import ROOT
 from tools import python
@@ -200,6 +201,20 @@ def running(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr
     finally:
         process.send_signal(signal.SIGKILL)
         process.communicate()
+
+
+def request(process: "subprocess.Popen[str]", command: str = "", log: Optional[IO[bytes]] = None) -> str:
+    """Sends a line to a helper program and returns its next line of output. `log` is the program's standard error."""
+    assert process.stdin and process.stdout
+    with contextlib.suppress(BrokenPipeError):
+        print(command, file=process.stdin, flush=True)
+    if response := process.stdout.readline():
+        return response
+    errors = ""
+    if log:
+        log.seek(0)
+        errors = log.read()[-4000:].decode(errors="replace")
+    raise RuntimeError(f"{process.args!r} exited with status {process.wait()} before or during '{command}'\n{errors}")
 
 
 def _finish(command, good=(0,)):

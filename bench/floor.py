@@ -93,11 +93,14 @@ def pgbench(bench, database, script, seconds, settings="", port=None):
     with tempfile.TemporaryDirectory() as directory:
         file = Path(directory, "script.sql")
         file.write_text(script)
-        done = subprocess.run(["pgbench", "-n", "-M", "prepared", "-f", file, "-D", "seq=0", "-T", str(seconds), "-l",
-                               "--log-prefix", f"{directory}/log", bench.postgres.url(database, port)],
-                              cwd=directory, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                              env={**os.environ, "PGOPTIONS": settings})
+        return pgbench_times(bench.postgres.url(database, port), "-f", file, "-D", "seq=0", "-T", str(seconds), settings=settings)
+
+
+def pgbench_times(url: str, *arguments: str | Path, settings: str = "") -> list[float]:
+    """The milliseconds of each transaction of a pgbench run with prepared statements."""
+    with tempfile.TemporaryDirectory() as directory:
+        done = subprocess.run(["pgbench", "-n", "-M", "prepared", "-l", *arguments, url], cwd=directory, stdin=subprocess.DEVNULL,
+                              capture_output=True, text=True, env={**os.environ, "PGOPTIONS": settings})
         if done.returncode:
             raise RuntimeError(f"pgbench: {done.stdout}{done.stderr}")
-        log = next(Path(directory).glob("log.*")).read_text()
-    return [int(line.split()[2]) / 1000 for line in log.splitlines()]
+        return [int(line.split()[2]) / 1000 for log in Path(directory).iterdir() for line in log.read_text().splitlines()]

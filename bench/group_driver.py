@@ -1,4 +1,4 @@
-"""Builds and controls the Go program in members/, which runs the members of a consumer group and a producer."""
+"""Controls the Go program in members/, which runs the members of a consumer group and a producer."""
 
 import contextlib
 import json
@@ -6,36 +6,24 @@ import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from typing import IO
 
-from clients import running
+from clients import request, running
 from group_events import Event
-from machine import ROOT, WORK
-from tools import run
+from machine import WORK
 
 #: The default of `group.consumer.heartbeat.interval.ms` in Kafka and in the gateway.
 HEARTBEAT_SECONDS = 5
 EVENT_FILE = WORK / "members.events"
-LOG_FILE = WORK / "members.log"
-
-
-def build_driver() -> Path:
-    program = WORK / "members"
-    run(["go", "build", "-buildvcs=false", "-o", program, "."], ROOT / "bench/members")
-    return program
 
 
 class GroupDriver:
-    def __init__(self, process: "subprocess.Popen[str]") -> None:
-        self.process = process
+    def __init__(self, process: "subprocess.Popen[str]", log: IO[bytes]) -> None:
+        self.process, self.log = process, log
 
     def call(self, command: str) -> float:
         """Runs one of the commands in members/main.go. Returns the time at which it finished, on the clock of the events."""
-        assert self.process.stdin and self.process.stdout
-        with contextlib.suppress(BrokenPipeError):
-            print(command, file=self.process.stdin, flush=True)
-        if reply := self.process.stdout.readline():
-            return float(reply)
-        raise RuntimeError(f"the group's process ended before or during '{command}':\n{LOG_FILE.read_text()[-2000:]}")
+        return float(request(self.process, command, self.log))
 
     def add_members(self, count: int) -> None:
         """Starts the members evenly over one heartbeat interval, and waits until the group is stable."""
@@ -61,5 +49,5 @@ class GroupDriver:
 @contextlib.contextmanager
 def group_driver(program: Path, bootstrap: str, topic: str, partitions: int) -> Iterator[GroupDriver]:
     command = [program, bootstrap, topic, str(partitions), EVENT_FILE]
-    with open(LOG_FILE, "wb") as log, running(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log) as process:
-        yield GroupDriver(process)
+    with open(WORK / "members.log", "w+b") as log, running(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log) as process:
+        yield GroupDriver(process, log)

@@ -1,18 +1,15 @@
 """Runs delay_proxy/, which simulates the network distance between the gateway and PostgreSQL."""
 
 import contextlib
-import functools
 import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
-from pathlib import Path
 from typing import TYPE_CHECKING
 
-from clients import running
+from clients import request, running
 from floor import migrate
-from machine import ROOT, WORK
 from peers import Gateway, new_database
-from tools import run
+from tools import go_program
 
 if TYPE_CHECKING:
     from run import Bench
@@ -28,25 +25,9 @@ class Proxy:
         return int(request(self.process))
 
 
-def request(process: "subprocess.Popen[str]") -> str:
-    """Sends an empty line to a helper program and returns its next line of output."""
-    assert process.stdin and process.stdout
-    print(file=process.stdin, flush=True)
-    if line := process.stdout.readline():
-        return line
-    raise RuntimeError(f"{process.args!r} exited with status {process.wait()}")
-
-
-@functools.cache
-def build() -> Path:
-    program = WORK / "delay_proxy"
-    run(["go", "build", "-buildvcs=false", "-o", program, "."], ROOT / "bench/delay_proxy")
-    return program
-
-
 @contextlib.contextmanager
 def delay_proxy(server_port: int, delay_ms: float) -> Iterator[Proxy]:
-    command = [build(), "-server", f"127.0.0.1:{server_port}", "-delay", f"{delay_ms}ms"]
+    command = [go_program("delay_proxy"), "-server", f"127.0.0.1:{server_port}", "-delay", f"{delay_ms}ms"]
     with running(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=None) as process:
         yield Proxy(process, int(process.stdout.readline()))
 

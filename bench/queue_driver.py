@@ -8,11 +8,11 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import IO, Optional
 
-from clients import running
+from clients import request, running
 from machine import ROOT, WORK
 from peers import Gateway, Server
 from postgres import Postgres
-from tools import COMPAT_TESTS, run
+from tools import COMPAT_TESTS, go_program, run
 
 SOURCE = ROOT / "bench/workers"
 WORKERS = 8
@@ -30,22 +30,11 @@ class Queue:
 
     def call(self, command: str) -> dict[str, float]:
         """Runs one of the commands in workers/main.go."""
-        assert self.process.stdin and self.process.stdout
-        with contextlib.suppress(BrokenPipeError):
-            print(command, file=self.process.stdin, flush=True)
-        if response := self.process.stdout.readline():
-            return dict(json.loads(response))
-        self.log.seek(0)
-        raise RuntimeError(f"the workers' process ended before or during '{command}':\n{self.log.read(2000).decode(errors='replace')}")
+        return dict(json.loads(request(self.process, command, self.log)))
 
 
 class Queues(contextlib.ExitStack):
     """Creates queues, and stops their workers on exit."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.program = WORK / "workers"
-        run(["go", "build", "-buildvcs=false", "-o", self.program, "."], SOURCE)
 
     def topic(self, server: Server, partitions: int = PARTITIONS, config: Optional[dict[str, str]] = None, mix: str = "plain") -> Queue:
         database = ["-database", server.bench.postgres.url(server.database)] if isinstance(server, Gateway) else []
@@ -63,7 +52,8 @@ class Queues(contextlib.ExitStack):
 
     @contextlib.contextmanager
     def _start(self, name: str, *arguments: str) -> Iterator[Queue]:
-        command = [self.program, "-topic", name, "-workers", str(WORKERS), "-producers", str(PRODUCERS), "-keys", str(KEYS), *arguments]
+        command = [go_program("workers"), "-topic", name, "-workers", str(WORKERS), "-producers", str(PRODUCERS), "-keys", str(KEYS),
+                   *arguments]
         with tempfile.TemporaryFile() as log, running(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log) as process:
             yield Queue(name, process, log)
 

@@ -11,11 +11,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import IO
 
-from clients import running
+from clients import request, running
 from harness.wait import wait_for
-from machine import ROOT, WORK
 from steady_servers import SteadyServer
-from tools import run
+from tools import go_program
 
 GROUPS = 2
 PARTITIONS = 4
@@ -62,13 +61,7 @@ class Flow:
 
     def call(self, command: str = "report") -> Window:
         """Runs one of the commands in steady/main.go, and returns the period since the previous one."""
-        assert self.process.stdin and self.process.stdout
-        with contextlib.suppress(BrokenPipeError):
-            print(command, file=self.process.stdin, flush=True)
-        if not (response := self.process.stdout.readline()):
-            self.log.seek(0)
-            raise RuntimeError(f"the clients have exited:\n{self.log.read(2000).decode(errors='replace')}")
-        report, now = json.loads(response), time.monotonic()
+        report, now = json.loads(request(self.process, command, self.log)), time.monotonic()
         latencies = [Counter({int(latency): count for latency, count in group.items()}) for group in report["groups"]]
         window, self.reported_at = Window(now - self.reported_at, report["offered"], latencies), now
         self.total.add(window)
@@ -84,15 +77,11 @@ class Flow:
         wait_for("both groups to receive every record", lambda: self.call() and self.lag() == 0, timeout=120, interval=0.2)
 
 
-def build() -> None:
-    run(["go", "build", "-buildvcs=false", "-o", WORK / "steady", "."], ROOT / "bench/steady")
-
-
 @contextlib.contextmanager
 def flow_on(server: SteadyServer) -> Iterator[Flow]:
     """Creates both topics. The flow starts at a rate of 0, with its groups assigned."""
     expiring, permanent = server.topic(PARTITIONS, expires=True), server.topic(1, expires=False)
-    command = [WORK / "steady", "-bootstrap", server.bootstrap, "-expiring", expiring, "-permanent", permanent,
+    command = [go_program("steady"), "-bootstrap", server.bootstrap, "-expiring", expiring, "-permanent", permanent,
                "-permanent-one-in", str(PERMANENT_ONE_IN)]
     with tempfile.TemporaryFile() as log, running(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log) as process:
         flow = Flow(process, log)

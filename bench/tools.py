@@ -1,5 +1,6 @@
 """What the benchmark runs and did not write: fetched and built under .dev, once."""
 
+import functools
 import json
 import os
 import shutil
@@ -50,6 +51,13 @@ def build_drivers():
     run(["cargo", "build", "--release", "--locked", "--manifest-path", ROOT / "bench/drivers/Cargo.toml",
          "--target-dir", WORK / "drivers"], ROOT)
     return WORK / "drivers/release/drivers"
+
+
+@functools.cache
+def go_program(name: str) -> Path:
+    """Builds the Go program in bench/NAME, once per run."""
+    run(["go", "build", "-buildvcs=false", "-o", WORK / name, "."], ROOT / "bench" / name)
+    return Path(WORK / name)
 
 
 def _crate(name):

@@ -3,17 +3,16 @@
 import contextlib
 import statistics
 import subprocess
-import tempfile
 import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 from typing import TYPE_CHECKING
 
+from floor import pgbench_times
 from load import Found, Load, Row, milliseconds, require_rate, thousands
 from postgres import Postgres
-from steady_flow import PARTITIONS, build, flow_on
+from steady_flow import PARTITIONS, flow_on
 from steady_servers import DATABASE, SteadyServer, SteadyServers
 
 if TYPE_CHECKING:
@@ -34,7 +33,6 @@ class Neighbour(Load):
 
     @contextlib.contextmanager
     def prepared(self, bench: "Bench") -> Iterator[SteadyServers]:
-        build()
         with contextlib.ExitStack() as stack:
             servers = SteadyServers(stack, bench)
             servers.postgres.create(APPLICATION)
@@ -93,8 +91,5 @@ def replaying(bench: "Bench", server: SteadyServer, topic: str) -> Iterator[list
 
 
 def pgbench(postgres: Postgres, seconds: float) -> dict[str, float]:
-    with tempfile.TemporaryDirectory() as directory:
-        subprocess.run(["pgbench", "-n", "-M", "prepared", "-c", str(PGBENCH_CLIENTS), "-T", f"{seconds:.0f}", "-l",
-                        postgres.url(APPLICATION)], cwd=directory, check=True, capture_output=True)
-        times = [int(line.split()[2]) / 1000 for log in Path(directory).iterdir() for line in log.read_text().splitlines()]
+    times = pgbench_times(postgres.url(APPLICATION), "-c", str(PGBENCH_CLIENTS), "-T", f"{seconds:.0f}")
     return {"tps": len(times) / round(seconds), "p99_ms": statistics.quantiles(times, n=100)[98]}

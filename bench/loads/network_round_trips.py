@@ -6,12 +6,12 @@ import subprocess
 import time
 from typing import TYPE_CHECKING
 
-from clients import running
+from clients import request, running
 from formats import FORMATS
 from load import Found, Load, Row
 from machine import ROOT
 from peers import Gateway
-from proxy import Proxy, gateway_behind_proxy, request
+from proxy import Proxy, gateway_behind_proxy
 from tools import python
 
 if TYPE_CHECKING:

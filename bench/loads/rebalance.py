@@ -6,11 +6,12 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from group_driver import HEARTBEAT_SECONDS, GroupDriver, build_driver, group_driver
+from group_driver import HEARTBEAT_SECONDS, GroupDriver, group_driver
 from group_events import Trial, Window, summarize
 from group_wal import wal_bytes, wal_position
 from load import Found, Load, Row, listed, milliseconds, short, thousands
 from peers import gateway_on_new_database, server_of
+from tools import go_program
 
 if TYPE_CHECKING:
     from run import Bench
@@ -35,7 +36,7 @@ class Rebalance(Load):
 
     @contextlib.contextmanager
     def prepared(self, bench: "Bench") -> Iterator[Path]:
-        yield build_driver()
+        yield go_program("members")
 
     def measure(self, bench: "Bench", lane: str, prepared: Path) -> dict[str, Any]:
         members = bench.sizes.rebalance_members // DIVISORS.get(lane, 1)

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 from urllib.parse import urljoin
 
 from load import Found, Load, Row, thousands
-from machine import ROOT, WORK
+from machine import ROOT
 from peers import Gateway
 from registry_client import registry_on_new_database
 from registry_data import schema
-from tools import run
+from tools import go_program, run
 
 if TYPE_CHECKING:
     from run import Bench
@@ -21,7 +21,6 @@ LOOKUP, HEALTH = "lookup", "health"
 LIMIT = 0.5
 #: The HTTP port allows 16 per address, and the previous turn's connections may still be closing.
 CONNECTIONS = 8
-PROGRAM = WORK / "http_get"
 
 
 @dataclass(frozen=True)
@@ -43,7 +42,6 @@ class SchemaLookup(Load):
 
     @contextlib.contextmanager
     def prepared(self, bench: "Bench") -> Iterator[Endpoints]:
-        run(["go", "build", "-buildvcs=false", "-o", PROGRAM, "."], ROOT / "bench/http_get")
         with registry_on_new_database(bench, "schema_lookup") as registry:
             schema_id = registry.register("orders-value", schema("Order"))
             endpoints = Endpoints(registry.gateway, {HEALTH: urljoin(registry.gateway.process.url, "/health/live"),
@@ -53,7 +51,8 @@ class SchemaLookup(Load):
             yield endpoints
 
     def measure(self, bench: "Bench", lane: str, prepared: Endpoints) -> dict[str, float]:
-        command = [PROGRAM, "-url", prepared.urls[lane], "-connections", CONNECTIONS, "-duration", f"{bench.sizes.lookup_round_seconds}s"]
+        command = [go_program("http_get"), "-url", prepared.urls[lane], "-connections", CONNECTIONS,
+                   "-duration", f"{bench.sizes.lookup_round_seconds}s"]
         before = prepared.gateway.cpu_seconds()
         measured = json.loads(run(command, ROOT))
         cpu_us = 1e6 * (prepared.gateway.cpu_seconds() - before) / measured.pop("requests")

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Optional
 
 from cpu_time import process_cpu
 from load import Found, Load, Row, Sizes, listed, thousands
-from steady_flow import Flow, Window, build, flow_on
+from steady_flow import Flow, Window, flow_on
 from steady_servers import SteadyServer, SteadyServers
 
 if TYPE_CHECKING:
@@ -34,7 +34,6 @@ class Sustained(Load):
 
     @contextlib.contextmanager
     def prepared(self, bench: "Bench") -> Iterator[SteadyServers]:
-        build()
         with contextlib.ExitStack() as stack:
             yield SteadyServers(stack, bench)
 
