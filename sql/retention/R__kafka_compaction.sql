@@ -43,6 +43,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_remove_superseded(
 RETURNS bigint
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
+SET work_mem = '32MB'
 SET plan_cache_mode = force_generic_plan
 SET enable_hashjoin = off
 SET enable_mergejoin = off

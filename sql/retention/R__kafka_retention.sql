@@ -357,6 +357,7 @@ $$;
 
 -- step: the payload bytes that one call deletes
 -- Deleting a value writes about as much WAL as storing it, and producers' commits wait until that WAL is flushed.
+-- The deleting functions raise work_mem so that the trigger's copy of the rows needs no temporary file on a full disk.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_max_deleted_bytes()
 RETURNS bigint
 LANGUAGE sql IMMUTABLE AS $$
@@ -370,6 +371,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_delete_rows(in_range text
 RETURNS void
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
+SET work_mem = '32MB'
 SET enable_seqscan = off
 SET jit = off
 AS $$
@@ -514,6 +516,7 @@ DROP FUNCTION IF EXISTS __SCHEMA__.__PREFIX___kafka_delete_orphans(bigint);
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_delete_orphans(most bigint, OUT deleted bigint, OUT is_done boolean)
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
+SET work_mem = '32MB'
 SET plan_cache_mode = force_generic_plan
 SET jit = off
 AS $$

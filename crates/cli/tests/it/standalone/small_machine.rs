@@ -141,3 +141,24 @@ fn the_server_starts_on_a_volume_that_another_program_has_filled() {
     wait_until_blocking("the reserve and the WAL", || reserve.exists() && sql(&broker, "SHOW max_wal_size") != "32MB");
     assert_eq!(broker.consume(), "1\n2\n");
 }
+
+#[test]
+fn records_can_be_deleted_from_a_volume_that_another_program_has_filled() {
+    for deletion in
+        ["DELETE FROM queue.metadata_queue_topic", "UPDATE queue.metadata_queue_topic SET max_rows_per_topic = 1"]
+    {
+        let disk = SmallDisk::new(256);
+        let mut broker = on_volume(&disk);
+        broker.start();
+        let reserve = broker.postgres_dir().join("reserve");
+        wait_until_blocking("the reserve", || fs::metadata(&reserve).is_ok_and(|file| file.len() > 0));
+        succeeded(send(&broker, "events", 30, 60_000));
+        assert_eq!(broker.stop("-TERM"), Some(0));
+        disk.fill();
+        broker.start();
+        sql(&broker, deletion);
+        let rows = || sql(&broker, "SELECT count(*) FROM queue.metadata_queue_message").parse::<u32>().unwrap();
+        wait_until_blocking("the deletion", || rows() <= 1 || broker.output().contains("No space left"));
+        assert!(!broker.output().contains("No space left"), "{deletion}: {}", broker.output());
+    }
+}
