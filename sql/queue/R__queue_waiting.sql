@@ -157,7 +157,9 @@ BEGIN
                      ORDER BY w.due_at, w.first_seq LIMIT least(max_records, 1000) + CASE WHEN is_share_consumer THEN 200 ELSE 0 END)
                 SELECT d.location, d.entry AS waiting, least(end_seq, CASE WHEN d.is_by_offset THEN lowest.until_seq END) AS until_seq
                   FROM due d, (SELECT min((r.entry).due_at) AS due_at,
-                                      CASE WHEN count(*) > 1 THEN upper(__SCHEMA__.__PREFIX___kafka_queue_first(range_agg((r.entry).seqs), max_records)) END AS until_seq
+                                      -- PostgreSQL 14 cannot aggregate multiranges.
+                                      CASE WHEN count(*) > 1 THEN upper(__SCHEMA__.__PREFIX___kafka_queue_first(
+                                          (SELECT range_agg(s.seqs) FROM due o, unnest((o.entry).seqs) s(seqs) WHERE o.is_by_offset), max_records)) END AS until_seq
                                  FROM due r WHERE r.is_by_offset) lowest
                  WHERE (d.is_by_offset AND (d.entry).first_seq >= lowest.until_seq) IS NOT TRUE
                  ORDER BY CASE WHEN d.is_by_offset THEN lowest.due_at ELSE (d.entry).due_at END, (d.entry).first_seq
