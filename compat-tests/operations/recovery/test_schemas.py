@@ -58,23 +58,29 @@ class Schemas(Deployment):
             self.assertEqual(len(set(ids)), len(ids), assigned)
 
     def test_each_gateway_puts_back_the_schemas_that_it_knows(self) -> None:
+        def delete(subject: str, schema_id: int) -> None:
+            self.assertIn("schema", third.request("GET", f"/schemas/ids/{schema_id}"))
+            for query in ("", "?permanent=true"):
+                second.request("DELETE", f"/subjects/{subject}{query}")
+            wait_for(f"the deletion of {subject}", lambda: "error_code" in third.request("GET", f"/schemas/ids/{schema_id}"))
+
         self.deploy(gateways=3)
         first, second, third = self.nodes
         self.register(first, "deleted", record("Deleted"))
+        marker = self.register(third, "marker", record("Marker"))
         restore = self.postgres.base_backup()
         self.register(first, "Address", record("Address"))
         customer = self.register(first, "Customer", record("Customer", "Address"))
         self.register(first, "other-subject", record("Address"))
         self.register(second, "t-value", record("Order", "Customer"))
         self.register(third, ":.staging:notes", {**record("Note"), "metadata": {"properties": {"owner": "shop"}}})
-        self.register(third, "removed", record("Removed"))
-        for query in ("", "?permanent=true"):
-            second.request("DELETE", f"/subjects/removed{query}")
-        wait_for("the deletion", lambda: "error_code" in third.request("GET", "/schemas/ids/5"))
+        delete("removed", self.register(third, "removed", record("Removed")))
         rows = "SELECT context, subject, version, id, guid, schema, refs::text, metadata::text FROM {}_schemas ORDER BY 1, 2"
         expected = self.postgres.sql(rows)
+        # A gateway can evict a schema one refresh before it stops tracking its version. The backup has the marker.
+        delete("marker", marker)
         restore()
-        wait_for("the lost schemas", lambda: self.postgres.sql(rows) == expected)
+        wait_for(lambda: f"the lost schemas; found {self.versions()}", lambda: self.postgres.sql(rows) == expected)
         self.assertEqual(third.request("GET", "/subjects/Address/versions/1/referencedby"), [customer])
 
         # A gateway that has not noticed a deletion before a restart does not undo it.
