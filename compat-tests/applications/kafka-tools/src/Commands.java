@@ -188,7 +188,10 @@ public final class Commands {
             kafka-reassign-partitions --generate --broker-list 1 --topics-to-move-json-file topics.json
             kafka-reassign-partitions --generate --broker-list 99 --topics-to-move-json-file topics.json
             kafka-reassign-partitions --generate --broker-list 1 --topics-to-move-json-file no-topics.json
-            kafka-reassign-partitions --execute --reassignment-json-file same.json
+            kafka-reassign-partitions --execute --reassignment-json-file same.json""");
+        // On several Kafka brokers, this can move the partition.
+        Server.until("no reassignment", () -> server.admin.listPartitionReassignments().reassignments().get().isEmpty());
+        tools.run("""
             kafka-reassign-partitions --verify --reassignment-json-file same.json --preserve-throttles
             kafka-reassign-partitions --verify --reassignment-json-file same.json
             kafka-reassign-partitions --cancel --reassignment-json-file same.json
