@@ -91,8 +91,7 @@ spec:
             periodSeconds: 5
           resources:
             requests: {cpu: 250m, memory: 256Mi}
-            # By default, --produce-memory-bytes, --fetch-memory-bytes and --other-memory-bytes total 576 MiB. Caches
-            # and connections need additional memory.
+            # The gateway derives the defaults of its memory options from this limit (docs/sizing.md).
             limits: {memory: 1Gi}
           securityContext:
             readOnlyRootFilesystem: true
