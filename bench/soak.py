@@ -22,6 +22,7 @@ from pathlib import Path
 
 import report
 import soak_report
+from clients import request
 from load import require_rate, short
 from machine import ROOT, TICKS, WORK, cpu_seconds, cpu_seconds_with_children, facts, resident_bytes
 from postgres import SETTINGS, Postgres
@@ -104,7 +105,7 @@ class Client:
     """One process of soak_clients.py."""
 
     def __init__(self, log, *arguments):
-        self.name = " ".join(map(str, arguments[:1] + arguments[2:]))
+        self.log = log
         environment = {"PYTHONPATH": f"{COMPAT_TESTS}/harness/common:{COMPAT_TESTS}/applications/datahub", "PYTHONDONTWRITEBYTECODE": "1"}
         self.process = subprocess.Popen([COMPAT_WORK / "datahub/venv/bin/python", ROOT / "bench/soak_clients.py", *map(str, arguments)],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True, env=environment)
@@ -117,13 +118,7 @@ class Client:
         self.process.communicate()
 
     def ask(self, word="report"):
-        with contextlib.suppress(BrokenPipeError):
-            self.process.stdin.write(f"{word}\n")
-            self.process.stdin.flush()
-        line = self.process.stdout.readline()
-        if not line:
-            raise RuntimeError(f"a client has ended: {self.name}, see {OUT / 'clients.log'}")
-        return json.loads(line)
+        return json.loads(request(self.process, word, self.log))
 
 
 class Soak:
@@ -266,7 +261,7 @@ def all_on(stack, postgres, asked, length):
     postgres.sql("postgres", "SELECT pg_reload_conf()")
     url = postgres.url(DATABASE)
     gateways = stack.enter_context(Gateways(asked.gateway.resolve(), url, length))
-    log = stack.enter_context(open(OUT / "clients.log", "wb"))
+    log = stack.enter_context(open(OUT / "clients.log", "a+b"))
 
     def client(*arguments):
         return stack.enter_context(Client(log, *arguments))
