@@ -126,8 +126,12 @@ pub fn kcat(port: u16, arguments: &[&str], input: &str) -> Output {
     let mut command = Command::new("kcat");
     command.args(["-b", &format!("localhost:{port}"), "-X", "broker.address.family=v4"]).args(arguments);
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
-    child.wait_with_output().unwrap()
+    let mut stdin = child.stdin.take().unwrap();
+    std::thread::scope(|scope| {
+        // kcat may write more than a pipe holds, or fail, before it has read everything.
+        scope.spawn(move || stdin.write_all(input.as_bytes()));
+        child.wait_with_output().unwrap()
+    })
 }
 
 pub fn psql(url: &str, query: &str) -> Output {
