@@ -136,7 +136,7 @@ BEGIN
       INTO stored
       FROM (SELECT) one
       LEFT JOIN (__SCHEMA__.__PREFIX___kafka_queue q CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s) ON q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = partition
-      LEFT JOIN __SCHEMA__.__PREFIX___consumer_offset o ON o.consumer_group = grp AND o.topic_id = topic AND o.partition_id = partition
+      LEFT JOIN __SCHEMA__.__PREFIX___kafka_queue_committed(grp, topic, partition) o ON true
       LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition k ON k.topic_id = topic AND k.partition_id = partition;
     queue := stored.q;
     state := stored.s;

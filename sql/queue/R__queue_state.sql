@@ -78,14 +78,30 @@ BEGIN
 END
 $$;
 
+-- step: the publication of a queue
+-- A range instead of an equality makes the scan go backward. It then finds the row before the versions that an old snapshot keeps.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_published(queue_id bigint)
+RETURNS TABLE (published_seq bigint, swept_version bigint)
+LANGUAGE sql STABLE AS $$
+    SELECT p.published_seq, p.swept_version FROM __SCHEMA__.__PREFIX___kafka_queue_publication p WHERE p.queue_id BETWEEN $1 AND $1 ORDER BY p.queue_id DESC LIMIT 1
+$$;
+
+-- step: the committed offset of a group, found by a backward scan too
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_committed(grp text, topic bigint, partition int)
+RETURNS TABLE (offset_value bigint)
+LANGUAGE sql STABLE AS $$
+    SELECT o.offset_value FROM __SCHEMA__.__PREFIX___consumer_offset o
+     WHERE o.consumer_group = $1 AND o.topic_id = $2 AND o.partition_id BETWEEN $3 AND $3 ORDER BY o.partition_id DESC LIMIT 1
+$$;
+
 -- step: the current version of a state row
 -- With the values of kafka_queue_publication, which is read only if the caller uses them.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_current(queue_id bigint)
 RETURNS SETOF __SCHEMA__.__PREFIX___kafka_queue_state
 LANGUAGE sql STABLE AS $$
     SELECT s.queue_id, s.generation, s.version, s.last_delivery,
-           coalesce((SELECT p.published_seq FROM __SCHEMA__.__PREFIX___kafka_queue_publication p WHERE p.queue_id = $1), s.published_seq), s.published_at,
-           s.is_dirty AND s.version IS DISTINCT FROM (SELECT p.swept_version FROM __SCHEMA__.__PREFIX___kafka_queue_publication p WHERE p.queue_id = $1),
+           coalesce((SELECT p.published_seq FROM __SCHEMA__.__PREFIX___kafka_queue_published($1) p), s.published_seq), s.published_at,
+           s.is_dirty AND s.version IS DISTINCT FROM (SELECT p.swept_version FROM __SCHEMA__.__PREFIX___kafka_queue_published($1) p),
            s.is_handed_over, s.cursors, s.deliveries, s.band_times
       FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_state s WHERE s.queue_id = $1 ORDER BY s.generation DESC LIMIT 1) s
 $$;
@@ -101,7 +117,7 @@ LANGUAGE sql STABLE AS $$
       FROM (SELECT) one
       LEFT JOIN LATERAL (SELECT s.queue_id, s.is_handed_over, s.published_seq, s.cursors, s.deliveries FROM __SCHEMA__.__PREFIX___kafka_queue q, __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s
                           WHERE q.consumer_group = $1 AND q.topic_id = $2 AND q.partition_id = $3 OFFSET 0) s ON true
-      LEFT JOIN __SCHEMA__.__PREFIX___consumer_offset o ON o.consumer_group = $1 AND o.topic_id = $2 AND o.partition_id = $3
+      LEFT JOIN __SCHEMA__.__PREFIX___kafka_queue_committed($1, $2, $3) o ON true
      CROSS JOIN LATERAL (SELECT s.is_handed_over IS FALSE AND o.offset_value < s.published_seq IS NOT TRUE AS is_current) c
 $$;
 

@@ -201,6 +201,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_sweep_compacted(topic big
 RETURNS void
 LANGUAGE sql VOLATILE
 SET search_path = pg_catalog, pg_temp
+SET work_mem = '32MB'
 SET jit = off
 AS $$
     WITH gone AS (

@@ -164,6 +164,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_expire_retained(top
 RETURNS void
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
+SET work_mem = '32MB'
 SET plan_cache_mode = force_generic_plan
 SET enable_indexscan = on
 SET enable_seqscan = off

@@ -153,3 +153,32 @@ async fn finished_deliveries_that_an_old_snapshot_keeps_are_not_read() {
         assert_eq!(offsets(&worker.receive(1).await), [502]);
     }
 }
+
+#[tokio::test]
+async fn published_offsets_that_an_old_snapshot_keeps_are_not_read() {
+    let database = TestDatabase::new().await;
+    let mut worker = Session::with_backlog(&database, 1, 1_000).await;
+    worker.refresh_layouts().await;
+    let calls = [
+        "SELECT q_ack(receipt) FROM q_receive('g', 'log', 1000)",
+        "SELECT q_kafka_share_acquire('g', 'm', 1, '{0}', 1, 9999, 3600000, 999, false, false)",
+        "SELECT q_kafka_queue_peek('g', 1, 0, NULL::int, true)",
+    ];
+    let lowest_buffers = async |worker: &mut Session| {
+        let mut lowest = [i64::MAX; 3];
+        for (index, call) in calls.iter().enumerate().cycle().take(30) {
+            lowest[index] = lowest[index].min(buffers(worker, call).await);
+        }
+        lowest
+    };
+    let before = lowest_buffers(&mut worker).await;
+    let mut old = Session::new(&database).await;
+    old.run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1").await;
+    // A busy queue leaves this many row versions in an hour and a half.
+    let publish = "DO 'BEGIN FOR i IN 1 .. 5400 LOOP \
+        UPDATE q_consumer_offset SET offset_value = offset_value; \
+        UPDATE q_kafka_queue_publication SET published_seq = published_seq; END LOOP; END'";
+    worker.run(publish).await;
+    let after = lowest_buffers(&mut worker).await;
+    assert!((0..3).all(|call| after[call] < before[call] + 10), "{after:?} buffers, up from {before:?}");
+}
