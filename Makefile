@@ -72,7 +72,7 @@ test-lint: ## the checks of `make lint` and the packaging scripts
 test-docs: $(GATEWAY) ## generated tables are current; `make compat-docs` runs the manual's commands
 	scripts/generate_docs.py --check $(GATEWAY)
 	cd compat-tests/operations/docs && python3 -m unittest
-	cd bench && python3 -m unittest test_report test_shared_wait
+	cd bench && python3 -m unittest test_report
 
 test-clients: $(if $(CI),setup-compat,setup-test) $(GATEWAY)
 	compat-tests/run.py --gateway $(GATEWAY) --clients $(CLIENTS)$(if $(CI),$(comma)$(CI_CLIENTS)) --quick

@@ -5,12 +5,12 @@ import json
 import subprocess
 import time
 from collections.abc import Iterator
-from pathlib import Path
 from typing import IO
 
 from clients import request, running
 from group_events import Event
 from machine import WORK
+from tools import go_program
 
 #: The default of `group.consumer.heartbeat.interval.ms` in Kafka and in the gateway.
 HEARTBEAT_SECONDS = 5
@@ -47,7 +47,7 @@ class GroupDriver:
 
 
 @contextlib.contextmanager
-def group_driver(program: Path, bootstrap: str, topic: str, partitions: int) -> Iterator[GroupDriver]:
-    command = [program, bootstrap, topic, str(partitions), EVENT_FILE]
+def group_driver(bootstrap: str, topic: str, partitions: int) -> Iterator[GroupDriver]:
+    command = [go_program("members"), bootstrap, topic, str(partitions), EVENT_FILE]
     with open(WORK / "members.log", "w+b") as log, running(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log) as process:
         yield GroupDriver(process, log)

@@ -137,7 +137,7 @@ def queue_backlog(run: Run, sizes: Sizes) -> list[str]:
 def queue_snapshot(run: Run, sizes: Sizes) -> list[str]:
     return [
         f"""Two databases each have a gateway and a topic that stores rows. In one database, a REPEATABLE READ transaction holds its
-        snapshot, so PostgreSQL cannot remove dead rows. For {sizes.held_seconds / 60:g} minutes, each topic gets
+        snapshot, so PostgreSQL cannot remove dead rows. For {sizes.held_seconds / 60:g} minutes, its topic gets
         {sizes.queue_flow_per_s:,} records per second in batches of ten. A group of SQL workers and a group of share consumers each accept
         all of them; the slowest group averaged {number(run['extra']['flow_per_s'])} records per second.""",
         f"""Both topics then get a backlog of {backlog(sizes):,} records, and both databases are vacuumed. With the snapshot still held, the

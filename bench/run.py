@@ -21,7 +21,6 @@ from load import QUICK, Sizes
 from machine import ROOT, WORK, facts
 from peers import Kafka
 from postgres import SETTINGS, Postgres
-from shared_wait import GUEST, HOST, SharedWait
 from target_table import target_table
 from tools import Tools, python, run
 
@@ -37,7 +36,6 @@ class Bench:
         #: The highest resident memory of each gateway of the present load, in bytes.
         self.resident = []
         self.extras = {}
-        self.shared_wait = SharedWait()
 
     def extra(self, load, name, value):
         """Something for a plot that no lane measures."""
@@ -80,8 +78,7 @@ def run_loads(bench, chosen, asked, results):
     """Adds each load's measurements to `results` and saves them. Returns the names of the loads that failed."""
     about = {**facts(bench.gateway), **bench.postgres_facts(), "rounds": asked.rounds, "sizes": "quick" if asked.quick else "full"}
     failed = []
-
-    def run_load(load):
+    for load in chosen:
         started = time.monotonic()
         try:
             lanes = measure(bench, load, asked.rounds)
@@ -95,17 +92,6 @@ def run_loads(bench, chosen, asked, results):
                 results[load.name]["resident_mb"] = max(bench.resident) / 1e6
             write(asked.out, results)
         bench.resident.clear()
-
-    by_name = {load.name: load for load in chosen}
-    guest = by_name.pop(GUEST, None) if HOST in by_name else None
-    for load in by_name.values():
-        if guest and load.name == HOST:
-            bench.shared_wait.guest = functools.partial(run_load, guest)
-            run_load(load)
-            # The host may have failed before its wait.
-            bench.shared_wait.run_guest()
-        else:
-            run_load(load)
     return failed
 
 

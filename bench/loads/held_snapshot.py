@@ -8,6 +8,7 @@ and the other in turn, on the topic that has the load.
 
 import contextlib
 import subprocess
+import time
 
 from load import Load, Row, thousands
 from peers import gateway_on_new_database
@@ -39,7 +40,7 @@ class HeldSnapshot(Load):
                 bench.clients.there_and_back(gateway.bootstrap, topic, PARTITIONS, bench.sizes.growth_records)
                 stack.enter_context(bench.clients.flow(gateway.bootstrap, topic, STEADY, *COMMITTING))
             stack.enter_context(held_transaction(bench.postgres, servers["held"][0].database))
-            bench.shared_wait.wait(bench.sizes.held_seconds)
+            time.sleep(bench.sizes.held_seconds)
             yield servers
 
     def measure(self, bench, lane, servers):

@@ -1,9 +1,6 @@
 """Joins in a large KIP-848 consumer group: their duration, their effect on the other members, and the WAL that they write."""
 
-import contextlib
 import time
-from collections.abc import Iterator
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from group_driver import HEARTBEAT_SECONDS, GroupDriver, group_driver
@@ -11,7 +8,6 @@ from group_events import Trial, Window, summarize
 from group_wal import wal_bytes, wal_position
 from load import Found, Load, Row, listed, milliseconds, short, thousands
 from peers import gateway_on_new_database, server_of
-from tools import go_program
 
 if TYPE_CHECKING:
     from run import Bench
@@ -34,27 +30,23 @@ class Rebalance(Load):
     def lanes(self, bench: "Bench") -> list[str]:
         return ["gateway", *(["kafka"] if bench.kafka else []), *DIVISORS]
 
-    @contextlib.contextmanager
-    def prepared(self, bench: "Bench") -> Iterator[Path]:
-        yield go_program("members")
-
-    def measure(self, bench: "Bench", lane: str, prepared: Path) -> dict[str, Any]:
+    def measure(self, bench: "Bench", lane: str, prepared: None) -> dict[str, Any]:
         members = bench.sizes.rebalance_members // DIVISORS.get(lane, 1)
         partitions = members * bench.sizes.rebalance_partitions_per_member
         if lane in DIVISORS:
-            measured = measure_wal(bench, prepared, members, partitions)
+            measured = measure_wal(bench, members, partitions)
         else:
-            measured = measure_joins(bench, lane, prepared, members, partitions)
+            measured = measure_joins(bench, lane, members, partitions)
         return {"members": members, "partitions": partitions, **measured}
 
     def rows(self, found: Found) -> list[Row]:
         return [*join_targets(found), *wal_targets(found)]
 
 
-def measure_joins(bench: "Bench", lane: str, program: Path, members: int, partitions: int) -> dict[str, Any]:
+def measure_joins(bench: "Bench", lane: str, members: int, partitions: int) -> dict[str, Any]:
     sizes = bench.sizes
     with server_of(bench, lane, "rebalance") as server:
-        with group_driver(program, server.bootstrap, server.topic(partitions), partitions) as group:
+        with group_driver(server.bootstrap, server.topic(partitions), partitions) as group:
             group.call(f"produce {sizes.rebalance_records_per_s}")
             group.add_members(members)
             joins = sizes.rebalance_joins
@@ -76,10 +68,10 @@ def run_trial(group: GroupDriver, members: int, first: int) -> Trial:
     return Trial(quiet=Window(start - HEARTBEAT_SECONDS, start), join=Window(start, end))
 
 
-def measure_wal(bench: "Bench", program: Path, members: int, partitions: int) -> dict[str, float]:
+def measure_wal(bench: "Bench", members: int, partitions: int) -> dict[str, float]:
     postgres, idle_seconds = bench.postgres, bench.sizes.rebalance_idle_seconds
     with gateway_on_new_database(bench, "rebalance") as gateway:
-        with group_driver(program, gateway.bootstrap, gateway.topic(partitions), partitions) as group:
+        with group_driver(gateway.bootstrap, gateway.topic(partitions), partitions) as group:
             empty = wal_position(postgres)
             group.add_members(members)
             formed = wal_position(postgres)

@@ -1,6 +1,7 @@
-"""Queue throughput with an old snapshot and with a long backlog, each against an identical database without that condition."""
+"""Queue throughput with an old snapshot and with a long backlog, each against a database without that condition."""
 
 import contextlib
+import time
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
@@ -70,10 +71,10 @@ class QueueSnapshot(StressedQueue):
     def prepared(self, bench: "Bench") -> Iterator[dict[str, Lane]]:
         with two_queues(bench) as (queues, lanes), held_transaction(bench.postgres, STRESSED):
             open_pools(lanes.values())
-            for queue in queues.values():
-                queue.call(f"flow {bench.sizes.queue_flow_per_s}")
-            bench.shared_wait.wait(bench.sizes.held_seconds, then=lambda: bench.extra(
-                self.name, "flow_per_s", min(queue.call("stop")["flow_per_s"] for queue in queues.values())))
+            # The flow takes about a core, so a small machine cannot run it in both databases.
+            queues[STRESSED].call(f"flow {bench.sizes.queue_flow_per_s}")
+            time.sleep(bench.sizes.held_seconds)
+            bench.extra(self.name, "flow_per_s", queues[STRESSED].call("stop")["flow_per_s"])
             require_rate("the slowest group", bench.extras[self.name]["flow_per_s"], bench.sizes.queue_flow_per_s)
             # The later vacuum must be short: paused share consumers prefetch from the backlog, and their locks expire.
             vacuum(bench, *SIDES)
