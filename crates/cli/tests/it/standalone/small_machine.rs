@@ -43,14 +43,14 @@ impl Drop for MemoryLimit {
 }
 
 /// Sends so many megabytes of 1 KB records.
-fn send_with(property: &str, broker: &Broker, topic: &str, megabytes: usize) -> Output {
+fn send_with(properties: &[&str], broker: &Broker, topic: &str, megabytes: usize) -> Output {
     let records = format!("{}\n", "x".repeat(1_000)).repeat(megabytes * 1_000);
-    kcat(broker.port, &["-P", "-t", topic, "-X", property], &records)
+    kcat(broker.port, &[&["-P", "-t", topic], properties].concat(), &records)
 }
 
-/// Retries until librdkafka's default timeout of five minutes.
-fn send(broker: &Broker, topic: &str, megabytes: usize) {
-    succeeded(send_with("enable.idempotence=true", broker, topic, megabytes));
+fn send(broker: &Broker, topic: &str, megabytes: usize, timeout_ms: u32) {
+    let timeout = format!("message.timeout.ms={timeout_ms}");
+    succeeded(send_with(&["-X", "enable.idempotence=true", "-X", &timeout], broker, topic, megabytes));
 }
 
 fn count(broker: &Broker, topic: &str) -> usize {
@@ -76,7 +76,7 @@ fn fast_producers_and_consumers_fit_into_256_mb() {
     broker.cgroup = Some(limit.0.clone());
     broker.set("KAFKA_NUM_PARTITIONS", "12");
     broker.start();
-    thread::scope(|scope| (0..4).for_each(|_| drop(scope.spawn(|| send(&broker, "events", 80)))));
+    thread::scope(|scope| (0..4).for_each(|_| drop(scope.spawn(|| send(&broker, "events", 80, 300_000)))));
     thread::scope(|scope| (0..6).for_each(|_| drop(scope.spawn(|| assert_eq!(count(&broker, "events"), 320_000)))));
     assert_eq!((limit.kills(), broker.stop("-TERM")), (0, Some(0)), "{}", broker.output());
 }
@@ -89,7 +89,7 @@ fn a_topic_with_a_size_limit_takes_several_times_the_volume() {
     broker.start();
     let start = Instant::now();
     for step in 1..=160 {
-        send(&broker, "events", 4);
+        send(&broker, "events", 4, 60_000);
         // The rate is part of the load: 10 MB/s.
         thread::sleep((step * Duration::from_millis(400)).saturating_sub(start.elapsed()));
     }
@@ -105,11 +105,11 @@ fn a_full_volume_rejects_writes_until_a_topic_is_deleted() {
     // Both topics have rows at the end of the table, and the remaining one is too large to be rewritten.
     let mut kept = 0;
     let rejected = loop {
-        match send_with("retries=0", &broker, "deleted", 4) {
+        match send_with(&["-X", "retries=0"], &broker, "deleted", 4) {
             output if output.status.success() => {}
             output => break output,
         }
-        match send_with("retries=0", &broker, "kept", 4) {
+        match send_with(&["-X", "retries=0"], &broker, "kept", 4) {
             output if output.status.success() => kept += 4_000,
             output => break output,
         }
@@ -122,7 +122,7 @@ fn a_full_volume_rejects_writes_until_a_topic_is_deleted() {
 
     sql(&broker, "DELETE FROM queue.metadata_queue_topic WHERE topic_name = 'deleted'");
     let before = count(&broker, "kept");
-    send(&broker, "kept", 30);
+    send(&broker, "kept", 30, 60_000);
     assert_eq!(count(&broker, "kept"), before + 30_000);
     assert!(!broker.output().contains("No space left"), "{}", broker.output());
 }
@@ -156,7 +156,7 @@ fn records_can_be_deleted_from_a_volume_that_another_program_has_filled() {
         broker.start();
         let reserve = broker.postgres_dir().join("reserve");
         wait_until_blocking("the reserve", || fs::metadata(&reserve).is_ok_and(|file| file.len() > 0));
-        send(&broker, "events", 30);
+        send(&broker, "events", 30, 60_000);
         assert_eq!(broker.stop("-TERM"), Some(0));
         disk.fill();
         broker.start();
