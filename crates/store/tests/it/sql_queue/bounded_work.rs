@@ -13,10 +13,10 @@ async fn buffers(session: &mut Session, sql: &str) -> i64 {
 }
 
 /// The cheapest of several calls, because some of them also publish an offset or create a queue.
-async fn receive_buffers(session: &mut Session) -> i64 {
+async fn lowest_buffers(session: &mut Session, call: &str) -> i64 {
     let mut lowest = i64::MAX;
     for _ in 0..10 {
-        lowest = lowest.min(buffers(session, "SELECT q_ack(receipt) FROM q_receive('g', 'log')").await);
+        lowest = lowest.min(buffers(session, call).await);
     }
     lowest
 }
@@ -26,12 +26,13 @@ async fn a_finished_urgent_record_does_not_slow_down_later_calls() {
     let database = TestDatabase::new().await;
     database.add_past_days(12).await;
     let mut worker = Session::with_backlog(&database, 50, 5_000).await;
-    let before = receive_buffers(&mut worker).await;
+    let call = "SELECT q_ack(receipt) FROM q_receive('g', 'log')";
+    let before = lowest_buffers(&mut worker, call).await;
     worker.send(1, ", priority => 0").await;
     let jobs = worker.receive(1).await;
     assert_eq!(jobs[0].priority, 0);
     worker.ack(&jobs).await;
-    let after = receive_buffers(&mut worker).await;
+    let after = lowest_buffers(&mut worker, call).await;
     assert!(after < 2 * before, "{after} buffers, up from {before}");
 }
 
@@ -164,14 +165,10 @@ async fn published_offsets_that_an_old_snapshot_keeps_are_not_read() {
         "SELECT q_kafka_share_acquire('g', 'm', 1, '{0}', 1, 9999, 3600000, 999, false, false)",
         "SELECT q_kafka_queue_peek('g', 1, 0, NULL::int, true)",
     ];
-    let lowest_buffers = async |worker: &mut Session| {
-        let mut lowest = [i64::MAX; 3];
-        for (index, call) in calls.iter().enumerate().cycle().take(30) {
-            lowest[index] = lowest[index].min(buffers(worker, call).await);
-        }
-        lowest
-    };
-    let before = lowest_buffers(&mut worker).await;
+    let mut before = Vec::new();
+    for call in calls {
+        before.push(lowest_buffers(&mut worker, call).await);
+    }
     let mut old = Session::new(&database).await;
     old.run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1").await;
     // A busy queue leaves this many row versions in an hour and a half.
@@ -179,6 +176,8 @@ async fn published_offsets_that_an_old_snapshot_keeps_are_not_read() {
         UPDATE q_consumer_offset SET offset_value = offset_value; \
         UPDATE q_kafka_queue_publication SET published_seq = published_seq; END LOOP; END'";
     worker.run(publish).await;
-    let after = lowest_buffers(&mut worker).await;
-    assert!((0..3).all(|call| after[call] < before[call] + 10), "{after:?} buffers, up from {before:?}");
+    for (call, before) in calls.into_iter().zip(before) {
+        let after = lowest_buffers(&mut worker, call).await;
+        assert!(after < before + 10, "{after} buffers, up from {before}, for {call}");
+    }
 }
