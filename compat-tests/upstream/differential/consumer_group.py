@@ -148,11 +148,14 @@ class Group:
         """Sends heartbeats until the group is stable and `condition` holds. No partition may have two owners meanwhile."""
 
         def is_stable():
+            acknowledged = [member.assignment for member in members]
             for member in members:
                 member.acknowledge(None)
                 owned = [partition for other in members for partition in other.partitions()]
                 assert len(owned) == len(set(owned)), f"a partition has two owners: {sorted(owned)}"
-            return condition() and self.describe()["GroupState"] == "Stable"
+            # Unlike Kafka, the gateway repeats an assignment that stays unacknowledged for a heartbeat interval.
+            is_acknowledged = acknowledged == [member.assignment for member in members]
+            return is_acknowledged and condition() and self.describe()["GroupState"] == "Stable"
 
         until(f"{self.suffix} to converge", is_stable, interval=0.01)
 
