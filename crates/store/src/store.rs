@@ -163,6 +163,11 @@ impl Store {
         self.db.pools_in_use()
     }
 
+    /// An idle backend keeps its last WAL file open, so the file takes disk space even after PostgreSQL has deleted it.
+    pub async fn close_idle_connections(&self) {
+        self.db.close_idle_connections().await;
+    }
+
     /// A connection of those that look records and topics up.
     ///
     /// # Errors

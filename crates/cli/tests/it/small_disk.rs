@@ -44,6 +44,12 @@ impl SmallDisk {
         while ballast.write_all(&[0; 4096]).is_ok() {}
     }
 
+    pub fn leave_free(&self, mebibytes: u64) {
+        let stats = nix::sys::statvfs::statvfs(&self.dir).unwrap();
+        let bytes = stats.blocks_available() * stats.fragment_size() - (mebibytes << 20);
+        fs::write(self.dir.join("ballast"), vec![0; bytes.try_into().unwrap()]).unwrap();
+    }
+
     pub fn make_room(&self) {
         fs::remove_file(self.dir.join("ballast")).unwrap();
     }

@@ -20,7 +20,7 @@ use crate::{
 
 const SLOT: i32 = 0;
 
-pub(super) const FOR_ALL: [Periodic<Shared>; 17] = [
+pub(super) const FOR_ALL: [Periodic<Shared>; 18] = [
     Periodic {
         name: "maintain the time partitions",
         // A look costs little, and without a time partition for now nothing can be written.
@@ -75,6 +75,14 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 17] = [
         turn: always,
         wake: never,
         run: |shared| Box::pin(free_disk_space(shared)),
+    },
+    Periodic {
+        // Separate from the cleanup, because its VACUUM can be slow.
+        name: "release deleted WAL files",
+        period: |_| Duration::from_secs(4),
+        turn: always,
+        wake: never,
+        run: |shared| Box::pin(release_deleted_wal_files(shared)),
     },
     Periodic {
         name: "check for abandoned consumer groups",
@@ -256,6 +264,13 @@ async fn free_disk_space(shared: Arc<Shared>) -> Result<Next, StoreError> {
     }
     disk.set_reusable(reusable);
     deleted
+}
+
+async fn release_deleted_wal_files(shared: Arc<Shared>) -> Result<Next, StoreError> {
+    if shared.limits.disk.volume().is_some_and(|volume| volume.should_reconnect()) {
+        shared.store.close_idle_connections().await;
+    }
+    Ok(if shared.limits.disk.is_guarded() { Next::InTime } else { Next::Never })
 }
 
 async fn look_for_abandoned(shared: Arc<Shared>) -> Result<Next, StoreError> {

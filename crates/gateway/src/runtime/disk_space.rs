@@ -40,6 +40,11 @@ impl Volume {
     pub(crate) fn is_low(self) -> bool {
         self.available_bytes < 2 * self.margin_bytes
     }
+
+    /// Whether appends may be rejected. False on a completely full volume, where new backends may fail to start.
+    pub(crate) fn should_reconnect(self) -> bool {
+        (MIB..self.margin_bytes + self.margin_bytes / 4).contains(&self.available_bytes)
+    }
 }
 
 impl DiskSpace {

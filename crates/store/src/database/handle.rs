@@ -182,6 +182,16 @@ impl Database {
         [&pools.reads, &pools.coordination, &pools.lease].into_iter().find_map(|pool| pool.try_acquire())
     }
 
+    pub(crate) async fn close_idle_connections(&self) {
+        if let Some(pools) = self.inner.primary.pools_now() {
+            pools.close_all_idle().await;
+        }
+    }
+
+    pub(crate) fn is_disk_low(&self) -> bool {
+        self.contention().limits.get().is_some_and(|limits| limits.is_disk_low())
+    }
+
     /// Whether connections to the primary go through a connection pooler.
     pub(crate) fn is_pooled(&self) -> bool {
         self.inner.primary.pools_now().is_none_or(|pools| pools.server().is_pooled())

@@ -117,6 +117,17 @@ impl Pools {
         false
     }
 
+    /// Keeps the lease's connection, which writes all the time.
+    pub(super) async fn close_all_idle(&self) {
+        for pool in [&self.reads, &self.coordination, &self.appends, &self.browsing] {
+            let idle: Vec<_> = std::iter::from_fn(|| pool.try_acquire()).collect();
+            for connection in idle {
+                // It is closed even if the server does not respond.
+                let _ = connection.close().await;
+            }
+        }
+    }
+
     /// Where all of them connect to.
     pub(super) fn server(&self) -> &Server {
         &self.server

@@ -98,7 +98,7 @@ impl Retention {
     /// Returns the number of rows that a step has deleted. Deleting writes WAL faster than automatic checkpoints recycle it.
     pub(super) async fn finish_step(&self, step: &PgRow) -> Result<u64, StoreError> {
         let deleted = step.try_get::<i64, _>("deleted")?.unsigned_abs();
-        if deleted > 0 && self.db.contention().limits.get().is_some_and(|limits| limits.is_disk_low()) {
+        if deleted > 0 && self.db.is_disk_low() {
             sqlx::raw_sql("CHECKPOINT").execute(&mut *self.db.acquire_for_coordination().await?).await?;
         }
         Ok(deleted)
@@ -111,10 +111,11 @@ impl Retention {
     pub async fn vacuum(&self, available_bytes: u64) -> Result<(), StoreError> {
         let mut connection = self.db.connect_alone().await?;
         let vacuum = format!("VACUUM (INDEX_CLEANUP ON, SKIP_LOCKED, PARALLEL 0) {}", self.db.tables().message);
-        // Each unit allows about 200 KB of WAL per second, so checkpoints have several seconds to keep up.
-        let cost_limit = (available_bytes / (1024 * 1024)).clamp(20, 10_000);
+        // Each unit allows about 40 KB of WAL per second, so checkpoints have several seconds to keep up. On a busy
+        // machine, shorter delays take much longer than requested.
+        let cost_limit = (available_bytes / (200 * 1024)).clamp(100, 10_000);
         let settings =
-            format!("SET statement_timeout = 0; SET vacuum_cost_delay = 2; SET vacuum_cost_limit = {cost_limit}");
+            format!("SET statement_timeout = 0; SET vacuum_cost_delay = 10; SET vacuum_cost_limit = {cost_limit}");
         for statement in [settings, vacuum] {
             sqlx::raw_sql(AssertSqlSafe(statement)).execute(&mut connection).await?;
         }

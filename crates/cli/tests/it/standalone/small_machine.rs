@@ -128,6 +128,26 @@ fn a_full_volume_rejects_writes_until_a_topic_is_deleted() {
 }
 
 #[test]
+fn idle_connections_do_not_keep_the_space_of_deleted_wal_files() {
+    let disk = SmallDisk::new(320);
+    let mut broker = on_volume(&disk);
+    broker.start();
+    let reserve = broker.postgres_dir().join("reserve");
+    wait_until_blocking("the reserve", || fs::metadata(&reserve).is_ok_and(|file| file.len() > 0));
+    // Otherwise, PostgreSQL deletes only the files beyond max_wal_size.
+    sql(&broker, "ALTER SYSTEM SET wal_recycle = off");
+    sql(&broker, "SELECT pg_reload_conf()");
+    broker.produce("1");
+    for _ in 0..2 {
+        sql(&broker, "SELECT pg_switch_wal()");
+        sql(&broker, "CHECKPOINT");
+    }
+    // Appends need 64 MiB, and the writer's connection holds a file of 16 MiB.
+    disk.leave_free(56);
+    send(&broker, "events", 1, 60_000);
+}
+
+#[test]
 fn the_server_starts_on_a_volume_that_another_program_has_filled() {
     let disk = SmallDisk::new(640);
     let mut broker = on_volume(&disk);

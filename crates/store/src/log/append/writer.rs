@@ -1,6 +1,7 @@
 //! One writer: takes what waits, writes it in one transaction, answers.
 
 use std::{
+    pin::pin,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -37,6 +38,9 @@ const LONGEST_LOCK_ON_LOW_MEMORY: Duration = Duration::from_millis(400);
 /// The minimum interval between attempts on locked partitions. A locked topic row is skipped, not waited for.
 const LOCK_POLL: Duration = Duration::from_millis(20);
 
+/// How often an idle writer checks whether the disk is low on space.
+const IDLE_CHECK: Duration = Duration::from_secs(2);
+
 /// Pauses between two attempts to connect.
 const FIRST_PAUSE: Duration = Duration::from_millis(75);
 const LONGEST_PAUSE: Duration = Duration::from_millis(600);
@@ -48,13 +52,13 @@ pub(super) async fn run(log: Log, line: Option<Line>) {
     let max_bytes = writer.log.db.config().append.append_transaction_bytes as usize;
     loop {
         let work = match line {
-            Some(line) => batcher.take(line, max_bytes).await,
+            Some(line) => writer.idle_until(batcher.take(line, max_bytes)).await,
             None => batcher.take_spare(max_bytes).await,
         };
         let Some(work) = work else { return };
         writer.line = work.first().map_or(Line::Ready, |item| item.line);
         writer.write(work).await;
-        if writer.is_spare {
+        if writer.is_spare || writer.log.db.is_disk_low() {
             writer.connection = None;
         }
     }
@@ -72,6 +76,19 @@ struct Writer {
 }
 
 impl Writer {
+    /// Near a full disk, returns the connection to the pool, where the gateway can close it (storage.md D24).
+    async fn idle_until<T>(&mut self, next: impl Future<Output = T>) -> T {
+        let mut next = pin!(next);
+        while self.connection.is_some() {
+            match timeout(IDLE_CHECK, &mut next).await {
+                Ok(work) => return work,
+                Err(_) if self.log.db.is_disk_low() => self.connection = None,
+                Err(_) => {}
+            }
+        }
+        next.await
+    }
+
     /// Writes `work` and answers every batch of it, or gives back what has to wait. What Postgres does
     /// not accept is halved and tried again, until the batches at fault are alone.
     async fn write(&mut self, mut work: Vec<Work>) {
