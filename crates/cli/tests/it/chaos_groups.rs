@@ -217,6 +217,10 @@ impl Run {
             sqlx::query_scalar::<_, i64>(behind).bind(&groups).fetch_one(&mut connection).await.unwrap() == 0
         })
         .await;
+        // librdkafka sends no LeaveGroup if it closes during a rebalance or a change of coordinator. The other members' commits
+        // would then wait behind their JoinGroup for one session timeout per missing member.
+        wait_until("every commit acknowledged", async || !self.steady.iter().any(Member::has_uncommitted_records))
+            .await;
         let places = self.places().await;
 
         self.left.append(&mut self.changing);

@@ -117,6 +117,10 @@ impl Member {
         History { client_id: self.client_id, entries }
     }
 
+    pub fn has_uncommitted_records(&self) -> bool {
+        !self.journal.uncommitted.lock().unwrap().is_empty()
+    }
+
     /// How often partitions were assigned or revoked.
     pub fn rebalances(&self) -> usize {
         let entries = self.journal.entries.lock().unwrap();
