@@ -53,12 +53,12 @@ def comparability(runs: Results) -> str:
     origins = {load: (run["revision"], machine(run)) for load, run in runs.items()}
     common = statistics.mode(origins.values())
     others = [f'"{SECTIONS[load][0]}"' for load, origin in origins.items() if origin != common]
+    advice = "Each section comes from a single run. A virtual machine's speed varies, so compare values within a section."
     if not others:
-        return f"**All results come from revision {common[0]} on one [machine](#runs).** Each section comes from a single run."
+        return f"**All results come from revision {common[0]} on one [type of machine](#runs).** {advice}"
     if len(others) <= MAX_NAMED_EXCEPTIONS:
         names = f"{', '.join(others[:-1])} and {others[-1]}" if len(others) > 1 else others[0]
-        return f"""**All results except {names} come from revision {common[0]} on one [machine](#runs).** Each section
-        comes from a single run. Do not compare the values of an exception with those of other sections."""
+        return f"**All results except {names} come from revision {common[0]} on one [type of machine](#runs).** {advice}"
     revisions, machines = (len(set(values)) for values in zip(*origins.values()))
     return f"""**The results come from {revisions} revision{'s' * (revisions > 1)} on {machines} machine{'s' * (machines > 1)}, so compare
     values within a section.** Each section comes from a single run. Values from different sections are comparable only if they name the
