@@ -69,6 +69,11 @@ fn on_volume(disk: &SmallDisk) -> Broker {
     broker
 }
 
+fn wait_for_reserve(broker: &Broker) {
+    let reserve = broker.postgres_dir().join("reserve");
+    wait_until_blocking("the reserve", || fs::metadata(&reserve).is_ok_and(|file| file.len() > 0));
+}
+
 #[test]
 fn fast_producers_and_consumers_fit_into_256_mb() {
     let limit = MemoryLimit::new(256);
@@ -132,8 +137,7 @@ fn idle_connections_do_not_keep_the_space_of_deleted_wal_files() {
     let disk = SmallDisk::new(320);
     let mut broker = on_volume(&disk);
     broker.start();
-    let reserve = broker.postgres_dir().join("reserve");
-    wait_until_blocking("the reserve", || fs::metadata(&reserve).is_ok_and(|file| file.len() > 0));
+    wait_for_reserve(&broker);
     // Otherwise, PostgreSQL deletes only the files beyond max_wal_size.
     sql(&broker, "ALTER SYSTEM SET wal_recycle = off");
     sql(&broker, "SELECT pg_reload_conf()");
@@ -153,8 +157,7 @@ fn the_server_starts_on_a_volume_that_another_program_has_filled() {
     let mut broker = on_volume(&disk);
     broker.start();
     broker.produce("1");
-    let reserve = broker.postgres_dir().join("reserve");
-    wait_until_blocking("the reserve", || fs::metadata(&reserve).is_ok_and(|file| file.len() > 0));
+    wait_for_reserve(&broker);
     assert_eq!(broker.stop("-TERM"), Some(0));
     disk.fill();
     broker.start();
@@ -162,7 +165,8 @@ fn the_server_starts_on_a_volume_that_another_program_has_filled() {
     assert_eq!(sql(&broker, "SHOW max_wal_size"), "32MB");
     disk.make_room();
     broker.produce("2");
-    wait_until_blocking("the reserve and the WAL", || reserve.exists() && sql(&broker, "SHOW max_wal_size") != "32MB");
+    wait_for_reserve(&broker);
+    wait_until_blocking("the larger WAL", || sql(&broker, "SHOW max_wal_size") != "32MB");
     assert_eq!(broker.consume(), "1\n2\n");
 }
 
@@ -174,8 +178,7 @@ fn records_can_be_deleted_from_a_volume_that_another_program_has_filled() {
         let disk = SmallDisk::new(256);
         let mut broker = on_volume(&disk);
         broker.start();
-        let reserve = broker.postgres_dir().join("reserve");
-        wait_until_blocking("the reserve", || fs::metadata(&reserve).is_ok_and(|file| file.len() > 0));
+        wait_for_reserve(&broker);
         send(&broker, "events", 30, 60_000);
         assert_eq!(broker.stop("-TERM"), Some(0));
         disk.fill();

@@ -58,7 +58,7 @@ pub(super) async fn run(log: Log, line: Option<Line>) {
         let Some(work) = work else { return };
         writer.line = work.first().map_or(Line::Ready, |item| item.line);
         writer.write(work).await;
-        if writer.is_spare || writer.log.db.is_disk_low() {
+        if writer.is_spare {
             writer.connection = None;
         }
     }
@@ -131,8 +131,9 @@ impl Writer {
         let limit = self.log.db.config().append.append_timeout;
         let (start, mut round) = (Instant::now(), 0);
         if let Some(limits) = self.log.db.contention().limits.get() {
-            limits
-                .reserve_disk(table_space(work.iter().flat_map(|item| &item.pending).map(|pending| &pending.append)))?;
+            let needed = table_space(work.iter().flat_map(|item| &item.pending).map(|pending| &pending.append));
+            // A writer whose batches are rejected never becomes idle, and its backend may keep a deleted WAL file open.
+            limits.reserve_disk(needed).inspect_err(|_| self.connection = None)?;
         }
         loop {
             if self.is_fenced(work) {
