@@ -74,15 +74,13 @@ const OWN: [Periodic<Shared>; 16] = [
     },
     Periodic {
         name: "reload client quotas and client metrics subscriptions",
-        period: |_| Duration::from_secs(2),
+        period: |shared| {
+            let has_any = !shared.limits.quotas.are_empty() || shared.metrics.clients.has_subscriptions();
+            Duration::from_secs(if has_any { 2 } else { 4 })
+        },
         turn: always,
         wake: never,
-        run: |shared| {
-            Box::pin(async move {
-                shared.limits.quotas.refresh(&shared.store.catalog).await?;
-                shared.metrics.clients.refresh(&shared.store.catalog).await.map(|()| Next::InTime)
-            })
-        },
+        run: |shared| Box::pin(async move { shared.reload_client_settings().await.map(|()| Next::InTime) }),
     },
     Periodic {
         name: "reload the ACLs",

@@ -14,7 +14,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use store::{Catalog, StoreError};
+use store::ClientQuota;
 
 pub(crate) use self::{
     rates::{Quota, QuotaKind},
@@ -52,16 +52,11 @@ impl Default for Quotas {
 }
 
 impl Quotas {
-    /// Goes by what the database says from now on.
-    ///
-    /// # Errors
-    /// As every statement. Quotas stay as they were.
-    pub(crate) async fn refresh(&self, catalog: &Catalog) -> Result<(), StoreError> {
-        let rates = Arc::new(Rates::new(&catalog.client_quotas().await?));
+    pub(crate) fn replace(&self, quotas: &[ClientQuota]) {
+        let rates = Arc::new(Rates::new(quotas));
         *self.rates.write().unwrap_or_else(PoisonError::into_inner) = rates;
         let now = self.start.elapsed();
         self.paid.lock().unwrap_or_else(PoisonError::into_inner).retain(|_, paid| paid.at > now);
-        Ok(())
     }
 
     /// Nobody is limited.

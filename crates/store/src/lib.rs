@@ -40,8 +40,8 @@ pub use browse::{
     VALUE_SCHEMA_HEADER, contains_bytes,
 };
 pub use catalog::{
-    Catalog, ClientQuota, ConfigResource, ConfiguredResources, MAX_PARTITIONS, NewTopic, QuotaEntity, SchemaCheck,
-    SubjectStrategy, Topic, TopicConfig, TopicRef, TopicSize, TopicSummary, defaults, retention_seconds,
+    Catalog, ClientQuota, ClientSettings, ConfigResource, ConfiguredResources, MAX_PARTITIONS, NewTopic, QuotaEntity,
+    SchemaCheck, SubjectStrategy, Topic, TopicConfig, TopicRef, TopicSize, TopicSummary, defaults, retention_seconds,
 };
 pub use cluster::{Cluster, Heartbeat, Leadership, Node, Slot, SlotLease, Slots, StalledSessions};
 pub use config::{AppendConfig, NewTopicRetention, PostgresConfig, ReplicaConfig, RetentionConfig, StoreConfig};

@@ -46,8 +46,8 @@ pub(super) async fn handle(
         entries.push(answered(entry, result));
     }
     if !request.validate_only {
-        // What was set holds here before it is answered; other gateways look every two seconds.
-        ctx.shared.limits.quotas.refresh(&ctx.shared.store.catalog).await?;
+        // This gateway applies the change before it responds. The others poll for it.
+        ctx.shared.reload_client_settings().await?;
     }
     Ok(AlterClientQuotasResponse::default().with_entries(entries))
 }

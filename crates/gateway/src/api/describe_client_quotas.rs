@@ -32,7 +32,7 @@ pub(super) async fn handle(
         Ok(filter) => filter,
         Err(refusal) => return Ok(failed(refusal)),
     };
-    let quotas = ctx.shared.store.catalog.client_quotas().await?;
+    let quotas = ctx.shared.store.catalog.client_settings().await?.quotas;
     let entries = quotas.into_iter().filter(|quota| filter.passes(&quota.entity)).map(entry);
     Ok(DescribeClientQuotasResponse::default().with_error_message(None).with_entries(Some(entries.collect())))
 }

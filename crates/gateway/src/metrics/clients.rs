@@ -16,7 +16,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use store::{Catalog, StoreError};
 use uuid::Uuid;
 use wire::ErrorCode;
 
@@ -84,14 +83,9 @@ pub(super) struct ClientMetric {
 }
 
 impl ClientMetrics {
-    /// Goes by what the database says from now on.
-    ///
-    /// # Errors
-    /// As every statement. Subscriptions stay as they were.
-    pub(crate) async fn refresh(&self, catalog: &Catalog) -> Result<(), StoreError> {
-        let subscriptions = catalog.client_metrics().await?.iter().map(Subscription::new).collect();
+    pub(crate) fn replace_subscriptions(&self, configs: &[BTreeMap<String, String>]) {
+        let subscriptions = configs.iter().map(Subscription::new).collect();
         *self.subscriptions.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(subscriptions);
-        Ok(())
     }
 
     /// Whether anybody wants to know anything.

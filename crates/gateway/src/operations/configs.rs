@@ -105,7 +105,7 @@ async fn alter_one(caller: Caller<'_>, alteration: Alteration<'_>, validate_only
         caller.shared.coordinator.invalidate_environment();
     }
     if kind == Kind::ClientMetrics {
-        caller.shared.metrics.clients.refresh(catalog).await.map_err(from_store)?;
+        caller.shared.reload_client_settings().await.map_err(from_store)?;
     }
     Ok(())
 }

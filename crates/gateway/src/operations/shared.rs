@@ -112,6 +112,14 @@ impl Shared {
         self.store.cluster.cluster_id().await
     }
 
+    /// Reloads the client quotas and the client metrics subscriptions. After an error, the previous ones still apply.
+    pub(crate) async fn reload_client_settings(&self) -> Result<(), StoreError> {
+        let settings = self.store.catalog.client_settings().await?;
+        self.limits.quotas.replace(&settings.quotas);
+        self.metrics.clients.replace_subscriptions(&settings.subscriptions);
+        Ok(())
+    }
+
     /// Why Kafka requests cannot be served now, in words.
     pub(crate) fn why_not_ready(&self) -> Option<String> {
         if self.shutdown.is_ending() {

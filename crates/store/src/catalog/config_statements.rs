@@ -11,9 +11,6 @@ statements! {
     /// → resource_type, resource_name, by name.
     configured_resources: "SELECT resource_type, resource_name FROM {kafka_config} ORDER BY resource_name";
 
-    /// → configs of each subscription.
-    client_metrics: "SELECT configs FROM {kafka_config} WHERE resource_type = 'client-metrics'";
-
     /// → resource_name, configs of each group.
     group_configs: "SELECT resource_name, configs FROM {kafka_config} WHERE resource_type = 'group'";
 
@@ -30,8 +27,9 @@ statements! {
     /// → configs: dynamic defaults of topic configurations.
     topic_defaults: "SELECT {kafka_topic_defaults}() AS configs";
 
-    /// → entity, quotas.
-    client_quotas: "SELECT entity, quotas FROM {kafka_client_quota} ORDER BY entity";
+    /// → entity, settings: the quotas of each entity, then each client metrics subscription with a NULL entity.
+    client_settings: "SELECT entity, quotas AS settings FROM {kafka_client_quota} \
+        UNION ALL SELECT NULL, configs FROM {kafka_config} WHERE resource_type = 'client-metrics' ORDER BY entity";
 
     /// ($1 entity, $2 quotas to set, $3 names of quotas to remove).
     alter_client_quota: "INSERT INTO {kafka_client_quota} AS present (entity, quotas) VALUES ($1, $2) \

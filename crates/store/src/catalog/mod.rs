@@ -21,7 +21,7 @@ mod topics;
 pub use columns::retention_seconds;
 pub use config::TopicConfig;
 pub use handle::Catalog;
-pub use quota::{ClientQuota, QuotaEntity};
+pub use quota::{ClientQuota, ClientSettings, QuotaEntity};
 pub use resource::{ConfigResource, ConfiguredResources};
 pub use schema_check::{SchemaCheck, SubjectStrategy};
 pub use summary::TopicSummary;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use sqlx::{Row, postgres::PgRow, types::Json};
 
-use super::handle::Catalog;
+use super::{handle::Catalog, topic::read_configs};
 use crate::{
     database::{Encoding, original},
     error::StoreError,
@@ -21,11 +21,18 @@ pub struct ClientQuota {
     pub quotas: BTreeMap<String, f64>,
 }
 
+/// The settings that every gateway polls for.
+#[derive(Debug, Default)]
+pub struct ClientSettings {
+    pub quotas: Vec<ClientQuota>,
+    /// The configuration of each client metrics subscription.
+    pub subscriptions: Vec<BTreeMap<String, String>>,
+}
+
 impl ClientQuota {
     /// `None` for what somebody has written by hand and nobody can read.
-    fn read(row: &PgRow) -> Result<Option<ClientQuota>, StoreError> {
-        let Json(entity): Json<serde_json::Value> = row.try_get("entity")?;
-        let Json(quotas): Json<serde_json::Value> = row.try_get("quotas")?;
+    fn read(entity: serde_json::Value, row: &PgRow) -> Result<Option<ClientQuota>, StoreError> {
+        let Json(quotas): Json<serde_json::Value> = row.try_get("settings")?;
         let Ok(entity) = serde_json::from_value::<QuotaEntity>(entity) else { return Ok(None) };
         let Ok(quotas) = serde_json::from_value(quotas) else { return Ok(None) };
         let entity = entity.into_iter().map(|(kind, name)| (kind, name.map(original)));
@@ -42,14 +49,18 @@ fn stored(entity: &QuotaEntity, encoding: Encoding) -> Json<QuotaEntity> {
 }
 
 impl Catalog {
-    /// All of them.
-    ///
     /// # Errors
-    /// As every statement.
-    pub async fn client_quotas(&self) -> Result<Vec<ClientQuota>, StoreError> {
+    /// If the query fails.
+    pub async fn client_settings(&self) -> Result<ClientSettings, StoreError> {
         let mut connection = self.db.acquire_for_reads().await?;
-        let rows = self.config_statements.client_quotas().fetch_all(&mut *connection).await?;
-        rows.iter().filter_map(|row| ClientQuota::read(row).transpose()).collect()
+        let mut settings = ClientSettings::default();
+        for row in self.config_statements.client_settings().fetch_all(&mut *connection).await? {
+            match row.try_get("entity")? {
+                Some(Json(entity)) => settings.quotas.extend(ClientQuota::read(entity, &row)?),
+                None => settings.subscriptions.push(read_configs(&row, "settings")?),
+            }
+        }
+        Ok(settings)
     }
 
     /// Sets some quotas of an entity and removes others; the rest stay.

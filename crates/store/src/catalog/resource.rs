@@ -92,16 +92,6 @@ impl Catalog {
         read_configs(&self.config_statements.topic_defaults().fetch_one(&mut *connection).await?, "configs")
     }
 
-    /// Of each subscription to metrics of clients.
-    ///
-    /// # Errors
-    /// As every statement.
-    pub async fn client_metrics(&self) -> Result<Vec<BTreeMap<String, String>>, StoreError> {
-        let mut connection = self.db.acquire_for_reads().await?;
-        let rows = self.config_statements.client_metrics().fetch_all(&mut *connection).await?;
-        rows.iter().map(|row| read_configs(row, "configs")).collect()
-    }
-
     /// # Errors
     /// As every statement.
     pub async fn configured_resources(&self) -> Result<ConfiguredResources, StoreError> {

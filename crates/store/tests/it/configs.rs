@@ -117,7 +117,7 @@ async fn any_name_comes_back_as_it_was() {
         assert_eq!(store.catalog.configured_resources().await.unwrap(), expected, "{encoding}");
         let quota = quota(&[("client-id", Some(name)), ("user", None)], 5.0);
         store.catalog.alter_client_quota(&quota.entity, &quota.quotas, &[]).await.unwrap();
-        assert_eq!(store.catalog.client_quotas().await.unwrap(), [quota], "{encoding}");
+        assert_eq!(store.catalog.client_settings().await.unwrap().quotas, [quota], "{encoding}");
     }
 }
 
@@ -135,13 +135,20 @@ async fn quotas_change_one_by_one_and_can_be_written_by_hand() {
     catalog.alter_client_quota(&entity, &set("a", 1.5), &[]).await.unwrap();
     catalog.alter_client_quota(&entity, &set("b", 2.0), &[]).await.unwrap();
     catalog.alter_client_quota(&entity, &set("b", 3.0), &["a".to_owned()]).await.unwrap();
-    assert_eq!(catalog.client_quotas().await.unwrap(), [ClientQuota { entity: entity.clone(), quotas: set("b", 3.0) }]);
+    assert_eq!(
+        catalog.client_settings().await.unwrap().quotas,
+        [ClientQuota { entity: entity.clone(), quotas: set("b", 3.0) }]
+    );
     catalog.alter_client_quota(&entity, &BTreeMap::new(), &["b".to_owned()]).await.unwrap();
-    assert_eq!(catalog.client_quotas().await.unwrap(), []);
+    assert_eq!(catalog.client_settings().await.unwrap().quotas, []);
 
     let insert = "INSERT INTO queue.metadata_queue_kafka_client_quota (entity, quotas) VALUES \
         ('{\"client-id\": \"c\"}', '{\"producer_byte_rate\": 1000}'), ('{\"user\": 5}', '{\"a\": 1}'), \
         ('{\"user\": null}', '{\"a\": \"much\"}')";
     run(&mut database.connection().await, insert).await;
-    assert_eq!(catalog.client_quotas().await.unwrap(), [quota(&[("client-id", Some("c"))], 1_000.0)]);
+    let subscription = ConfigResource::ClientMetrics("all");
+    catalog.alter_configs(subscription, |present| with(present, "metrics", "*")).await.unwrap().unwrap();
+    let settings = catalog.client_settings().await.unwrap();
+    assert_eq!(settings.quotas, [quota(&[("client-id", Some("c"))], 1_000.0)]);
+    assert_eq!(settings.subscriptions, [Configs::from([("metrics".to_owned(), "*".to_owned())])]);
 }
