@@ -25,8 +25,10 @@ const CLUSTER_AND_NODES: &str = "SELECT c.leader_epoch, c.leaders, c.leader_slot
 
 /// For statements with a slot as $1 and its fencing as $2: no row if the slot has changed hands; else
 /// it cannot until the commit. Shortens the lock timeout: run such statements with `retry_locked!`.
+/// The descending scan finds the newest row version first, as in `keep_slots.sql`.
 pub(crate) const FENCE: &str = "fence AS MATERIALIZED (SELECT slot FROM {kafka_coordinator_slot} \
-     WHERE slot = $1 AND fencing = $2 AND (SELECT {kafka_limit_lock_wait}()) FOR KEY SHARE)";
+     WHERE slot BETWEEN $1 AND $1 AND fencing = $2 AND (SELECT {kafka_limit_lock_wait}()) \
+     ORDER BY slot DESC LIMIT 1 FOR KEY SHARE)";
 
 statements! {
     pub(super) struct ClusterStatements

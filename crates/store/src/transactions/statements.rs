@@ -119,7 +119,8 @@ statements! {
     /// $9 leader epochs, $10 metadata, $11 slot or null, $12 its fencing) → the `shared` transaction, has_slot and is_kept.
     keep_offsets: "WITH shared AS MATERIALIZED ({shared} FOR SHARE), \
         fence AS MATERIALIZED (SELECT $11::int IS NULL \
-          OR EXISTS (SELECT FROM {kafka_coordinator_slot} WHERE slot = $11 AND fencing = $12) AS has_slot), \
+          OR (SELECT fencing = $12 FROM {kafka_coordinator_slot} WHERE slot BETWEEN $11 AND $11 ORDER BY slot DESC LIMIT 1) \
+            IS TRUE AS has_slot), \
         kept AS (INSERT INTO {kafka_transaction_offset} \
             (producer_id, consumer_group, topic_id, partition_id, kafka_offset, leader_epoch, metadata) \
           SELECT $2, $7, k.* FROM unnest($4::bigint[], $5::int[], $8::bigint[], $9::int[], $10::text[]) \

@@ -2,7 +2,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use sqlx::AssertSqlSafe;
 use store::{Heartbeat, Node, SlotLease, Slots, Store};
-use testkit::{LONG_WAIT, PATIENCE, TestDatabase};
+use testkit::{LONG_WAIT, PATIENCE, TestDatabase, wait_for_lock_waiters};
 use uuid::Uuid;
 
 use crate::{number, run};
@@ -190,4 +190,52 @@ async fn a_lease_is_renewed_though_a_save_is_under_way() {
     assert_eq!((taken.len(), taken.iter().any(|lease| lease.slot == 7)), (63, false));
     run(&mut saving, "COMMIT").await;
     assert_eq!(two.of(&two.tick().await).len(), 64);
+}
+
+#[tokio::test]
+async fn renewals_and_fencing_skip_the_row_versions_of_an_old_snapshot() {
+    let database = TestDatabase::new().await;
+    let one = Gateway::new(&database, 1);
+    let (mut holder, mut owner) = (database.connection().await, database.connection().await);
+    // The index rules out HOT updates, so 2,000 updates leave as many index entries as hours of renewals.
+    run(&mut owner, &format!("DELETE FROM {TABLE} WHERE slot >= 2; CREATE INDEX ON {TABLE} (locked_until)")).await;
+    let leases = one.of(&one.tick().await);
+    run(&mut holder, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1").await;
+    let update = format!("UPDATE {TABLE} SET locked_until = locked_until + interval '1 second'");
+    run(&mut owner, &format!("DO $$ BEGIN FOR i IN 1..2000 LOOP {update}; END LOOP; END $$")).await;
+    let mut sql = one.store.acquire().await.unwrap();
+    run(&mut sql, "BEGIN").await;
+    let read = format!(
+        "SELECT pg_stat_get_xact_tuples_returned('{TABLE}'::regclass) \
+            + pg_stat_get_xact_tuples_returned('{TABLE}_pkey'::regclass)"
+    );
+    let at_start = number(&mut sql, &read).await;
+    let slots = one.store.cluster.keep_slots_on(&mut sql, one.node.instance, LEASE).await.unwrap();
+    assert_eq!(one.of(&slots), leases);
+    let after_renewal = number(&mut sql, &read).await;
+    // A lookup may read one whole posting list of the index, which has about 220 entries.
+    assert!(after_renewal - at_start < 1_000, "a renewal read {} rows", after_renewal - at_start);
+    assert!(one.store.groups.delete_group_on(&mut sql, "g", leases[1]).await.unwrap().is_some());
+    let by_fencing = number(&mut sql, &read).await - after_renewal;
+    assert!(by_fencing < 500, "the fencing check read {by_fencing} rows");
+    run(&mut sql, "COMMIT").await;
+}
+
+/// A renewal that the gateway gave up on can still commit.
+#[tokio::test]
+async fn a_renewal_that_waits_for_another_update_keeps_the_slots_that_it_still_owns() {
+    let database = TestDatabase::new().await;
+    let one = Gateway::new(&database, 1);
+    let before = one.of(&one.tick().await);
+    let (mut other, mut sql) = (database.connection().await, database.connection().await);
+    run(&mut other, &format!("BEGIN; UPDATE {TABLE} SET locked_until = now()")).await;
+    let take = "lock_owner = gen_random_uuid(), locked_until = 'infinity', fencing = fencing + 1";
+    run(&mut other, &format!("UPDATE {TABLE} SET {take} WHERE slot = 0")).await;
+    let commit = async {
+        wait_for_lock_waiters(&mut sql, 1).await;
+        run(&mut other, "COMMIT").await;
+    };
+    let (after, ()) = tokio::join!(one.tick(), commit);
+    assert_eq!(one.of(&after), before[1..]);
+    assert_eq!(number(&mut sql, &format!("SELECT count(*) FROM {TABLE} WHERE locked_until > now()")).await, 64);
 }

@@ -1,6 +1,7 @@
 fence AS MATERIALIZED (
     SELECT $8::int IS NULL
-        OR EXISTS (SELECT FROM {kafka_coordinator_slot} WHERE slot = $8 AND fencing = $9) AS is_owner
+        OR (SELECT fencing = $9 FROM {kafka_coordinator_slot} WHERE slot BETWEEN $8 AND $8 ORDER BY slot DESC LIMIT 1)
+            IS TRUE AS is_owner
 ), k AS MATERIALIZED (
     SELECT k.*, greatest(k.kafka_offset, 0) AS committed, o.offset_value AS previous,
         t.id IS NOT NULL AND k.partition_id BETWEEN 0 AND t.partition_count - 1 AS is_known
