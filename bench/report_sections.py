@@ -294,7 +294,8 @@ def soak(run: Run, _: Sizes) -> list[str]:
         producers' `linger.ms=100`.""",
         table(["Records", "Count"], [[title, f"{count:,}"] for title, count in delivery.items()]),
         table(["Measurement", f"Median, minutes {window:g} to {2 * window:g}", f"Median, last {window:g} minutes", "Maximum"], rows),
-        "The last row shows how busy the machine was with other work, which delays autovacuum and increases table size and latency.",
+        """The table peaks when a new time partition fills while the previous one still exists. The last row shows how busy the
+        machine was with other work, which delays autovacuum and increases table size and latency.""",
         "![Table size, rows, memory and latency during the soak test](soak.png)",
     ]
 
