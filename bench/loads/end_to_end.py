@@ -20,7 +20,7 @@ PERCENTILES = [0, 1, 5, 10, 25, 50, 75, 90, 95, 98, 99, 99.5, 99.9, 100]
 
 class EndToEnd(Load):
     name = "end-to-end"
-    most_rounds = 2
+    most_rounds = 3
     p50_limit_ms = 3
     p99_limit_ms = 20
 
