@@ -45,13 +45,24 @@ func produce(bootstrap, topic, codec string, toSend []records.Record) error {
 	// With more requests in flight and no idempotence a retry changes the order.
 	config.Net.MaxOpenRequests = 1
 
-	producer, err := sarama.NewSyncProducer([]string{bootstrap}, config)
+	client, err := sarama.NewClient([]string{bootstrap}, config)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	producer, err := sarama.NewSyncProducerFromClient(client)
 	if err != nil {
 		return err
 	}
 
 	messages := make([]*sarama.ProducerMessage, 0, len(toSend))
 	for _, record := range toSend {
+		// Leader opens the connection. If two partitions open it concurrently, sarama
+		// can close it with a request in flight, and the retry duplicates records.
+		if _, err := client.Leader(topic, record.Partition); err != nil {
+			producer.Close()
+			return err
+		}
 		messages = append(messages, messageOf(topic, record))
 	}
 	if err := producer.SendMessages(messages); err != nil {
