@@ -254,7 +254,7 @@ async fn free_disk_space(shared: Arc<Shared>) -> Result<Next, StoreError> {
     }
     // Whatever fails here, the space of the rows that were deleted is still freed.
     let deleted = apply_retention(Arc::clone(&shared)).await.and(forget_deleted_topics(Arc::clone(&shared)).await);
-    retention.vacuum(disk.volume().map_or(0, |volume| volume.available_bytes)).await?;
+    retention.vacuum(|| disk.volume().map_or(0, |volume| volume.available_bytes)).await?;
     let mut reusable = TableSpace::default();
     if let Some(volume) = disk.volume().filter(|volume| volume.is_low()) {
         for partition in retention.shrink_urgently(volume.available_bytes).await? {

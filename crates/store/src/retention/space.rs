@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use sqlx::{AssertSqlSafe, Connection, Row, postgres::PgRow};
+use sqlx::{AssertSqlSafe, Connection, PgConnection, Row, postgres::PgRow};
 
 use super::handle::Retention;
 use crate::{contention::TableSpace, error::StoreError};
@@ -19,6 +19,12 @@ const URGENT_TIMEOUT: Duration = Duration::from_secs(20);
 /// The pause after a rewrite that failed, for example because a long query held a lock.
 const RETRY_AFTER: Duration = Duration::from_secs(3_600);
 const URGENT_RETRY_AFTER: Duration = Duration::from_secs(10);
+
+/// Multiples of the VACUUM rate that is safe without monitoring the free space, in the order in which they are tried.
+const VACUUM_SPEEDUPS: [u64; 2] = [4, 2];
+const MONITOR_INTERVAL: Duration = Duration::from_millis(20);
+/// Two WAL files: after a new file has crossed this limit, one more fits.
+const MIN_FREE_BYTES: u64 = 32 * 1024 * 1024;
 
 /// The function of the extension `pg_freespacemap`, without leaving the extension in the database.
 const CREATE_FREE_BYTES: &str = "CREATE FUNCTION pg_temp.free_bytes(regclass, bigint) RETURNS smallint \
@@ -104,16 +110,43 @@ impl Retention {
         Ok(deleted)
     }
 
-    /// Vacuums `message` without waiting for autovacuum. Needs a direct connection of the table's owner.
+    /// Vacuums `message` without waiting for autovacuum. If that takes too much of the free disk space, aborts it and starts
+    /// again more slowly. Needs a direct connection of a superuser.
     ///
     /// # Errors
     /// As every statement.
-    pub async fn vacuum(&self, available_bytes: u64) -> Result<(), StoreError> {
-        let mut connection = self.db.connect_alone().await?;
+    pub async fn vacuum(&self, available_bytes: impl Fn() -> u64) -> Result<(), StoreError> {
+        for speedup in VACUUM_SPEEDUPS {
+            let at_start = available_bytes();
+            if at_start < MIN_FREE_BYTES {
+                break;
+            }
+            let mut connection = self.db.connect_alone().await?;
+            let pid: i32 = sqlx::query_scalar("SELECT pg_backend_pid()").fetch_one(&mut connection).await?;
+            let space_is_short = async {
+                while available_bytes() >= MIN_FREE_BYTES.max(at_start / 2) {
+                    tokio::time::sleep(MONITOR_INTERVAL).await;
+                }
+            };
+            tokio::select! {
+                outcome = self.vacuum_on(connection, at_start.saturating_mul(speedup)) => return outcome,
+                () = space_is_short => {}
+            }
+            // Waits for the backend to exit, because the next VACUUM would skip a table that is still locked.
+            let abort = format!("SELECT pg_terminate_backend({pid}, 5000); CHECKPOINT");
+            let mut connection = self.db.connect_alone().await?;
+            sqlx::raw_sql(AssertSqlSafe(abort)).execute(&mut connection).await?;
+            connection.close().await?;
+            tracing::info!("aborted VACUUM because the disk is filling up; restarting it more slowly");
+        }
+        self.vacuum_on(self.db.connect_alone().await?, available_bytes()).await
+    }
+
+    /// Writes at most about `wal_bytes` of WAL in five seconds.
+    async fn vacuum_on(&self, mut connection: PgConnection, wal_bytes: u64) -> Result<(), StoreError> {
         let vacuum = format!("VACUUM (INDEX_CLEANUP ON, SKIP_LOCKED, PARALLEL 0) {}", self.db.tables().message);
-        // Each unit allows about 40 KB of WAL per second, so checkpoints have several seconds to keep up. On a busy
-        // machine, shorter delays take much longer than requested.
-        let cost_limit = (available_bytes / (200 * 1024)).clamp(100, 10_000);
+        // Each unit allows about 40 KB of WAL per second. On a busy machine, shorter delays take much longer than requested.
+        let cost_limit = (wal_bytes / (200 * 1024)).clamp(100, 10_000);
         let settings =
             format!("SET statement_timeout = 0; SET vacuum_cost_delay = 10; SET vacuum_cost_limit = {cost_limit}");
         for statement in [settings, vacuum] {

@@ -80,14 +80,15 @@ statements! {
     shrink: "SELECT {kafka_shrink_time_partition}(to_regclass($1)) AS freed_bytes";
 
     /// → table_bytes, toast_bytes: the free space of the current time partition's pages that are at least half empty, from a
-    /// sample. Needs `pg_temp.free_bytes`.
+    /// sample. The last 2 KB of a page do not count, because they may be too small for a row.
+    /// Needs `pg_temp.free_bytes`.
     reusable_space: "SELECT coalesce(sum(free.bytes) FILTER (WHERE f.relation = c.oid), 0)::bigint AS table_bytes, \
           coalesce(sum(free.bytes) FILTER (WHERE f.relation <> c.oid), 0)::bigint AS toast_bytes \
         FROM {kafka_time_partitions}() p JOIN pg_class c ON c.oid = p.relation, \
           unnest(ARRAY[c.oid, c.reltoastrelid]) f(relation), \
           LATERAL (SELECT pg_relation_size(f.relation) / 8192 AS pages) size, \
           generate_series(0, size.pages - 1, size.pages / 8192 + 1) page, \
-          LATERAL (SELECT bytes * (size.pages / 8192 + 1) AS bytes FROM pg_temp.free_bytes(f.relation, page) bytes \
+          LATERAL (SELECT (bytes - 2048) * (size.pages / 8192 + 1) AS bytes FROM pg_temp.free_bytes(f.relation, page) bytes \
                     WHERE bytes >= 4096) free \
         WHERE p.lower_at <= now() AND p.upper_at > now()";
 

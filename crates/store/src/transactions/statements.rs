@@ -117,6 +117,7 @@ statements! {
 
     /// ($1 transactional id, $2 producer id, $3 its epoch, $4 topic ids, $5 partition ids, $6 recovery epoch, $7 group, $8 offsets,
     /// $9 leader epochs, $10 metadata, $11 slot or null, $12 its fencing) → the `shared` transaction, has_slot and is_kept.
+    /// The descending scan finds the slot's newest row version first, as in `keep_slots.sql`.
     keep_offsets: "WITH shared AS MATERIALIZED ({shared} FOR SHARE), \
         fence AS MATERIALIZED (SELECT $11::int IS NULL \
           OR (SELECT fencing = $12 FROM {kafka_coordinator_slot} WHERE slot BETWEEN $11 AND $11 ORDER BY slot DESC LIMIT 1) \

@@ -45,7 +45,7 @@ statements! {
     /// ($1 group, $2 topic ids, $3 partition ids, $4 offsets, $5 leader epochs, $6 metadata, $7 seconds
     /// until they expire or null, $8 slot or null, $9 its fencing, $10 lock wait in ms) → topic_id, partition_id, is_known,
     /// previous, is_owner, is_stored. Stores nothing if the group has acknowledged leases: the table of
-    /// messages is not in the plan.
+    /// messages is not in the plan. The descending scan finds the slot's newest row version first, as in `keep_slots.sql`.
     commit: "WITH {asked_offsets}, {any_acked}, removed AS (SELECT WHERE false), \
           allowed AS (SELECT NOT any_at_all AS is_stored FROM acked), {store_offsets}";
 
