@@ -50,7 +50,10 @@ fn send_with(properties: &[&str], broker: &Broker, topic: &str, megabytes: usize
 
 fn send(broker: &Broker, topic: &str, megabytes: usize, timeout_ms: u32) {
     let timeout = format!("message.timeout.ms={timeout_ms}");
-    succeeded(send_with(&["-X", "enable.idempotence=true", "-X", &timeout], broker, topic, megabytes));
+    let output = send_with(&["-X", "enable.idempotence=true", "-X", &timeout], broker, topic, megabytes);
+    // kcat repeats its error for every record.
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{errors:.500}\n{}", broker.output());
 }
 
 fn count(broker: &Broker, topic: &str) -> usize {
