@@ -10,7 +10,7 @@ use std::{
 
 use futures::future::BoxFuture;
 use sqlx::PgConnection;
-use store::{Reservation, Store, StoreError, TableSpace, WriteLimits};
+use store::{AppendError, Reservation, Store, StoreError, TableSpace, WriteLimits};
 use testkit::{TestDatabase, wait_until};
 
 use crate::{
@@ -112,7 +112,13 @@ async fn appends_within_the_reusable_space_do_not_extend_the_table() {
         let allowance = Arc::new(AtomicU64::new(2_000_000));
         log.store.set_write_limits(Allowance(Arc::clone(&allowance)));
         let value = "x".repeat(value_bytes);
-        let fill = async || while log.append(0, plain(&[value.as_str(); 20])).await.is_ok() {};
+        let fill = async || loop {
+            match log.append(0, plain(&[value.as_str(); 20])).await {
+                Ok(_) => {}
+                Err(AppendError::Store(error)) if matches!(*error, StoreError::DiskFull(_)) => break,
+                Err(error) => panic!("{error}"),
+            }
+        };
         fill().await;
         // The last row keeps VACUUM from truncating the table.
         let delete = "DELETE FROM queue.metadata_queue_message \
