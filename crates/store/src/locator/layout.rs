@@ -60,14 +60,16 @@ impl Layout {
 
     /// Bounds for every row that has a record in this range.
     pub(crate) fn bounds(&self, seqs: &Range<Seq>) -> TimeBounds {
-        if self.horizon.is_none() {
-            return TimeBounds::ANY;
+        let Some(mut horizon) = self.horizon else { return TimeBounds::ANY };
+        // A bound within a time partition filters rows, so a search for one row would read all those before the bound.
+        if let Some(part) = self.parts.iter().rev().find(|part| part.times.contains(&horizon.recent_from)) {
+            horizon.recent_from = part.times.start;
         }
         let parts = || self.parts.iter().filter(|part| part.seqs.start < seqs.end && seqs.start < part.seqs.end);
         TimeBounds {
             lower: parts().map(|part| part.times.start).min().unwrap_or(Timestamp::MAX),
             upper: parts().map(|part| part.times.end).max().unwrap_or(Timestamp::MAX),
-            horizon: self.horizon,
+            horizon: Some(horizon),
         }
     }
 
@@ -151,6 +153,16 @@ mod tests {
         assert_eq!(times(5..500), 0..4);
         assert!(times(40..90).is_empty() && times(101..500).is_empty());
         assert_eq!(Layout { horizon: None, ..layout() }.bounds(&seqs(1..2)), TimeBounds::ANY);
+    }
+
+    #[test]
+    fn bounds_include_all_or_none_of_a_part() {
+        let recent_from = |time| {
+            let mut layout = Layout { horizon: Some(Horizon { token: 1, recent_from: Timestamp(time) }), ..layout() };
+            layout.parts[3].times.end = Timestamp(10);
+            layout.bounds(&seqs(1..2)).horizon.map(|horizon| horizon.recent_from.0)
+        };
+        assert_eq!([3, 9, 10, 11].map(recent_from), [3, 3, 10, 11].map(Some));
     }
 
     #[test]

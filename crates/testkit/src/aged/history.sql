@@ -6,6 +6,7 @@
 --   jobs       200 jobs, of which 2 are urgent and 2 delayed. The pgQueue group :prefix-workers has finished the first half.
 --   idle       100 records, on the first day only.
 --   skewed-N   1,000 partitions in 10 topics. The nth has 100 / n records, or a single one on one day.
+-- A day's rows are at its start, so that they are older than the horizon (storage.md D15), as most of a real day's rows are.
 -- The timestamp of a record row is its enqueued_at, and that of a record in a batch row is 1000.
 SET timezone = 'UTC';
 
@@ -39,7 +40,7 @@ SELECT l.topic_id, l.partition_id, r.seq, r.at, 'key-' || r.seq,
  CROSS JOIN LATERAL generate_series(1, l.daily_rows * :volume) n
  CROSS JOIN LATERAL (
        SELECT (CASE WHEN l.only_day IS NULL THEN day ELSE 0 END * l.daily_rows * :volume + n) * l.step AS seq,
-              now() - (:days - 1 - day) * interval '1 day' - (l.daily_rows * :volume - n) * interval '1 millisecond' AS at) r
+              date_trunc('day', now()) - (:days - 1 - day) * interval '1 day' + n * interval '1 millisecond' AS at) r
   LEFT JOIN LATERAL (SELECT 1000000 + l.partition_id, 0, r.seq - 10, 10 WHERE l.name IN ('events', 'batches') AND r.seq % 10 = 0)
        b(producer_id, epoch, base_sequence, records) ON true
  ORDER BY day, l.topic_id, l.partition_id, n;
