@@ -93,6 +93,36 @@ async fn a_writer_continues_when_its_role_or_the_connector_schema_is_renamed() {
     assert_eq!(test.events("t").await, ["c {id:1}", "c {id:2}", "c {id:3}"]);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn an_administrator_without_superuser_rights_can_replace_a_captures_role() {
+    let (database, mut sql, owner) = owned_by_a_role().await;
+    let (old, new) = (format!("{owner}_old"), format!("{owner}_new"));
+    sql.run(&format!(
+        "CREATE ROLE {old} LOGIN PASSWORD 'secret' ROLE {owner}; CREATE ROLE {new} ROLE {owner}; \
+         GRANT USAGE ON SCHEMA queue TO {old}, {new}; GRANT CREATE ON SCHEMA public TO {old}; \
+         GRANT EXECUTE ON FUNCTION @register_capture TO {old}"
+    ))
+    .await;
+    let mut app = Sql(PgConnection::connect(&database.url_as(&old)).await.unwrap());
+    app.run(&format!("CREATE TABLE t (id int PRIMARY KEY); {CAPTURE}")).await;
+    let url = database.url_as(&owner);
+    let mut administrator = Sql(PgConnection::connect(&url).await.unwrap());
+    let gateway = TestGateway::start_on(database, |config| config.store.postgres.database_url = Some(url)).await;
+    let mut test = Fixture::on(gateway, "").await;
+    test.sql.settle().await;
+    administrator
+        .run(&format!(
+            "BEGIN; GRANT CREATE ON SCHEMA queue_connectors TO {new}; REASSIGN OWNED BY {old} TO {new}; \
+             REVOKE CREATE ON SCHEMA queue_connectors FROM {new}; COMMIT"
+        ))
+        .await;
+    test.sql
+        .run(&format!("DROP OWNED BY {old}; DROP ROLE {old}; SET ROLE {new}; INSERT INTO t VALUES (1); RESET ROLE"))
+        .await;
+    assert_eq!(test.events("t").await, ["c {id:1}"]);
+    assert_eq!(test.sql.text("role_id::regrole FROM @kafka_connector_access").await, new);
+}
+
 /// A database that a role without superuser rights has migrated, with a captured table of the superuser.
 async fn owned_by_a_role() -> (TestDatabase, Sql, String) {
     let database = TestDatabase::empty().await;
