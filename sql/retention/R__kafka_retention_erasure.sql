@@ -14,7 +14,7 @@ $$;
 
 -- step: erasing the last row below a log start
 -- It becomes a row without a record, as after compaction, and keeps its offset, timestamps and producer state. Returns false if the
--- row still has its content.
+-- row must be erased later. DataHub decodes the last rows of some of its own topics, also when it starts, so they are not erased.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_erase_last_row(log __SCHEMA__.__PREFIX___kafka_partition)
 RETURNS boolean
 LANGUAGE plpgsql VOLATILE AS $$
@@ -26,7 +26,8 @@ BEGIN
       INTO last FROM __SCHEMA__.__PREFIX___message m
      WHERE m.topic_id = log.topic_id AND m.partition_id = log.partition_id AND m.enqueue_seq > log.deleted_seq AND m.enqueue_seq < log.log_start_seq
      ORDER BY m.enqueue_seq DESC LIMIT 1;
-    IF last.has_content IS NOT TRUE THEN
+    IF last.has_content IS NOT TRUE OR (SELECT t.default_content_type_id IS NOT NULL AND t.topic_name ~ '{DATAHUB_EVENT_TOPICS}|DataHubUpgradeHistory_v1'
+                                          FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = log.topic_id) THEN
         RETURN true;
     ELSIF (SELECT r.is_retained FROM __SCHEMA__.__PREFIX___kafka_queue_retains_row(log.topic_id, log.partition_id, last.enqueue_seq, last.kafka_flags, last.kafka_batch_records) r) THEN
         RETURN false;

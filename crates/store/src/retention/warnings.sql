@@ -35,7 +35,7 @@ WITH partman AS MATERIALIZED (
            'past these rows'
       FROM {topic} t
      WHERE t.kafka_deleted_at IS NULL
-       AND (t.default_content_type_id IS NOT NULL OR t.topic_name ~ 'PlatformEvent_v1|MetadataChangeLog_(Versioned|Timeseries)_v1')
+       AND (t.default_content_type_id IS NOT NULL OR t.topic_name ~ '{DATAHUB_EVENT_TOPICS}')
        AND (t.kafka_config->>'pgqueue.storage.format' = 'batches'
             OR EXISTS (SELECT FROM generate_series(0, t.partition_count - 1) p(id),
                               LATERAL (SELECT FROM {message} m

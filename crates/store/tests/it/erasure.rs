@@ -99,6 +99,27 @@ async fn the_last_row_is_erased_after_every_kind_of_deletion() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_last_rows_that_datahub_decodes_keep_their_content() {
+    let database = TestDatabase::new().await;
+    let mut sql = database.connection().await;
+    run(
+        &mut sql,
+        "INSERT INTO queue.metadata_queue_content_type (mime) VALUES ('application/x-test');
+         INSERT INTO queue.metadata_queue_topic (topic_name, partition_count, retention_max_age_seconds, max_rows_per_topic,
+             max_total_payload_bytes, default_content_type_id)
+         SELECT name, 1, 1, 0, 0, CASE WHEN name <> 'kafka_PlatformEvent_v1' THEN (SELECT max(id) FROM queue.metadata_queue_content_type) END
+           FROM unnest('{DataHubUpgradeHistory_v1, a_MetadataChangeLog_Versioned_v1, kafka_PlatformEvent_v1, orders}'::text[]) name;
+         INSERT INTO queue.metadata_queue_message (topic_id, partition_id, enqueue_seq, routing_key, payload)
+         SELECT id, 0, seq, 'key', 'value' FROM queue.metadata_queue_topic, generate_series(1, 3) seq",
+    )
+    .await;
+    run(&mut sql, "SELECT queue.metadata_queue_kafka_apply_retention(now() + '5 minutes')").await;
+    let kept = "SELECT topic_name || ' ' || enqueue_seq FROM queue.metadata_queue_message m \
+        JOIN queue.metadata_queue_topic t ON t.id = m.topic_id WHERE payload = 'value' AND priority = 5 ORDER BY t.id";
+    assert_eq!(texts(&mut sql, kept).await, ["DataHubUpgradeHistory_v1 3", "a_MetadataChangeLog_Versioned_v1 3"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn delete_records_inside_a_batch_row_erases_its_first_records() {
     for compression in [Compression::None, Compression::Zstd] {
         let database = TestDatabase::new().await;
