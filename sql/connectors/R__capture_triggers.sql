@@ -21,6 +21,9 @@ BEGIN
     value := pg_catalog.set_config('pgqueue.lastval', value, true);
     RETURN $1;
 END$body$;
+    -- A constant of the cached plan, unless the snapshot was older than the table. The statement trigger's row has the table 0.
+    written CONSTANT text := 'coalesce(__SCHEMA__.__PREFIX___kafka_table_of(CASE WHEN false THEN $3 END), __SCHEMA__.__PREFIX___kafka_table_of($3))';
+    -- Passing $1 to num_nulls keeps both tables in the cached plan, so that renaming or dropping one invalidates it.
     -- An exception block around the insert would use a subtransaction ID for each row, so the causes of errors are checked first.
     stage CONSTANT text := $body$
 BEGIN
@@ -30,7 +33,9 @@ BEGIN
                 AND has_sequence_privilege('__SCHEMA__.__PREFIX___kafka_lastval_seq'::regclass, 'UPDATE')
                 AND has_function_privilege('__SCHEMA__.__PREFIX___kafka_stage_from_condition'::regproc, 'EXECUTE') THEN
             IF __SCHEMA__.__PREFIX___kafka_is_registered(%1$s, '__SCHEMA__.__PREFIX___kafka_connector') OR __SCHEMA__.__PREFIX___kafka_is_registered(%1$s, $4) THEN
-                RETURN __SCHEMA__.__PREFIX___kafka_stage_from_condition(%1$s, $1, $2, $3);
+                RETURN CASE WHEN (%2$s <> 0) IS NOT TRUE THEN true
+                            WHEN num_nulls(%2$s, __SCHEMA__.__PREFIX___kafka_copied_from(%1$s, %2$s), $1) = 0 THEN false
+                            ELSE __SCHEMA__.__PREFIX___kafka_stage_from_condition(%1$s, $1, $2, $3) END;
             END IF;
             RETURN false;
         END IF;
@@ -50,7 +55,7 @@ BEGIN
     -- as the writer.
     EXECUTE format('CREATE OR REPLACE FUNCTION %1$I.__PREFIX___stage_%2$s("char", anyelement, anyelement, regclass DEFAULT %1$I.__PREFIX___lastval_%2$s(%3$L)) '
                    'RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS %4$L',
-                   home, connector, '__SCHEMA__.__PREFIX___kafka_change', format(stage, connector));
+                   home, connector, '__SCHEMA__.__PREFIX___kafka_change', format(stage, connector, written));
     EXECUTE format('CREATE OR REPLACE FUNCTION %I.__PREFIX___trigger_%s() RETURNS trigger '
                    'LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS %L', home, connector,
                    format('BEGIN PERFORM __SCHEMA__.__PREFIX___kafka_stage_from_trigger(%s, TG_RELID, TG_OP, OLD, NEW); RETURN NULL; END', connector));

@@ -42,7 +42,7 @@ SELECT s.id, n.nspname AS schema, f.proowner AS owner, EXISTS (SELECT FROM __SCH
 CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___kafka_broken_capture AS
 SELECT c.id FROM __SCHEMA__.__PREFIX___kafka_connector c JOIN __SCHEMA__.__PREFIX___kafka_connector_access a ON a.id = c.id
  WHERE c.kind = 'capture' AND (
-       SELECT count(*) FILTER (WHERE g.tgrelid = a.table_id) <> 4 OR bool_or(g.tgenabled <> 'A')
+       SELECT count(*) FILTER (WHERE g.tgrelid = a.table_id) <> 4 OR bool_or(g.tgenabled <> 'A' AND (g.tgrelid = a.table_id OR g.tgparentid <> 0))
          FROM pg_proc f JOIN pg_depend d ON d.refclassid = 'pg_proc'::regclass AND d.refobjid = f.oid AND d.classid = 'pg_trigger'::regclass
          JOIN pg_trigger g ON g.oid = d.objid
         WHERE f.proname = ('__PREFIX___trigger_' || c.id)::name);

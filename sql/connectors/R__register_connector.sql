@@ -196,7 +196,10 @@ BEGIN
         UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET snapshot_position = NULL WHERE c.id = connector.id;
     ELSIF needs_triggers OR connector.snapshot_rows IS NULL THEN
         needs_rows := layout->'key' = '[]';
-        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET snapshot_position = CASE WHEN NOT needs_rows THEN '{}'::jsonb END, snapshot_rows = 0 WHERE c.id = connector.id;
+        -- The caller has locked the table, so later changes of it have higher IDs.
+        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET snapshot_rows = 0, snapshot_position = CASE WHEN NOT needs_rows
+                   THEN jsonb_build_object('last_earlier_change', pg_sequence_last_value('__SCHEMA__.__PREFIX___kafka_change_id_seq')) END
+         WHERE c.id = connector.id;
     END IF;
     PERFORM __SCHEMA__.__PREFIX___kafka_create_stage_functions(connector.id);
     needs_triggers := needs_triggers OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_capture_function f WHERE f.id = connector.id AND f.outdated_table IS NOT NULL);

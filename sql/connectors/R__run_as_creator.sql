@@ -77,12 +77,12 @@ BEGIN
         EXECUTE format('SELECT %s, %s', format(key.bound, '$1'), format(key.bound, '$2')) USING position->'until', position->'after';
     EXCEPTION WHEN data_exception THEN
         -- For example, the label of an enum was renamed.
-        position := '{}';
+        position := position - 'key';
     END;
     -- Another key may sort differently, so the snapshot starts again. Rows above the highest key are published as inserts.
     IF position->>'key' IS DISTINCT FROM key.signature THEN
         EXECUTE format('SELECT ARRAY[%s] FROM %s t ORDER BY %s LIMIT 1', key.texts, source, key.reversed) INTO last_key;
-        position := jsonb_build_object('key', key.signature, 'until', last_key);
+        position := position - 'after' || jsonb_build_object('key', key.signature, 'until', last_key);
     END IF;
     FOR content, row_key IN EXECUTE format('SELECT textin(record_out(t.*)) AS content, ARRAY[%1$s] AS key FROM %2$s t WHERE (%3$s) <= (%4$s) %5$s ORDER BY %3$s LIMIT $3 + 1',
             key.texts, source, key.columns, format(key.bound, '$1'),
@@ -110,7 +110,6 @@ LANGUAGE plpgsql VOLATILE
 SET DateStyle = 'ISO, YMD'
 SET TimeZone = 'UTC'
 SET array_nulls = on
-SET lock_timeout = '100ms'
 AS $$
 DECLARE
     step    jsonb;
@@ -119,6 +118,9 @@ DECLARE
     key     CONSTANT text[] := ARRAY(SELECT quote_ident(k) FROM jsonb_array_elements_text(request->'key') k);
     matches CONSTANT text := (SELECT string_agg(format('t.%1$s = v.%1$s', k), ' AND ') FROM unnest(key) k);
     updates text;
+    -- In a deadlock, PostgreSQL cancels the session that has waited for deadlock_timeout, which must not be the application's.
+    max_wait_ms CONSTANT int := CASE WHEN request->'can_split' = 'true' THEN 5
+                                     ELSE least(400, ceil(extract(epoch FROM current_setting('deadlock_timeout')::interval) * 400)) END;
 BEGIN
     -- Otherwise a missing privilege could not be told from a row that a policy rejects.
     IF NOT (SELECT bool_and(has_table_privilege(target, p)) FROM unnest(
@@ -126,8 +128,10 @@ BEGIN
         RAISE EXCEPTION 'role "%" no longer has the privileges to write table %', current_user, target USING ERRCODE = 'invalid_authorization_specification';
     END IF;
     -- Sinks share a few connections. A table's lock is usually held for much longer than a row's.
+    PERFORM set_config('lock_timeout', least(max_wait_ms, 100)::text, true);
     EXECUTE format('LOCK TABLE ONLY %s IN ROW EXCLUSIVE MODE', target);
-    SET LOCAL lock_timeout = '1s';
+    -- Outlasts this function, for the deferred triggers.
+    PERFORM set_config('lock_timeout', max_wait_ms::text, true);
     FOR step IN SELECT jsonb_array_elements(request->'steps') LOOP
         SELECT string_agg(quote_ident(c.name), ', ' ORDER BY c.number) AS names,
                string_agg(format('(r.value->>%s)::%s AS %I', c.number - 1,

@@ -30,6 +30,19 @@ BEGIN
 END
 $$;
 
+-- step: the table from which a table's capture triggers were copied
+-- NULL if written is the captured table or one of its partitions. A table of the capture's own role also counts as captured if the
+-- captured table is missing, or was renamed or dropped after the snapshot. IMMUTABLE for the same reason as kafka_is_registered.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_copied_from(connector bigint, written regclass)
+RETURNS regclass
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+    RETURN (SELECT coalesce(c.table_id, written) FROM __SCHEMA__.__PREFIX___kafka_connector_access c
+             WHERE c.id = connector AND (c.table_id = written OR c.table_id IN (SELECT pg_partition_ancestors(written))) IS NOT TRUE
+               AND (c.table_id::regclass::text = c.table_name OR EXISTS (SELECT FROM pg_class t WHERE t.oid = written AND t.relowner IS DISTINCT FROM c.role_id)));
+END
+$$;
+
 -- step: storing one change
 -- Reads none of the gateway's tables, which would cause serialization failures. A cast to text could be the table owner's function.
 -- Ignores the row that the operation does not have. Returns false, because RETURN calls a function faster than PERFORM does.
@@ -119,16 +132,12 @@ END
 $$;
 
 -- step: the function of a capture's triggers
--- Ignores a copy of a trigger on another table. A table of the capture's own role counts as captured if the stored OID and name may be
--- out of date: after a restore and a rename, or under an old snapshot.
+-- Ignores a copy of a trigger on another table.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_stage_from_trigger(connector bigint, written oid, event text, old_row anyelement, new_row anyelement)
 RETURNS void
 LANGUAGE plpgsql VOLATILE AS $$
 BEGIN
-    IF event <> 'TRUNCATE' AND EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_connector_access c WHERE c.id = connector
-            AND (c.table_id = written OR c.table_id IN (SELECT pg_partition_ancestors(written))) IS NOT TRUE
-            AND ((c.table_id IS NULL OR current_setting('transaction_isolation') <> 'read committed')
-                 AND NOT EXISTS (SELECT FROM pg_class t WHERE t.oid = written AND t.relowner IS DISTINCT FROM c.role_id)) IS NOT TRUE) THEN
+    IF event <> 'TRUNCATE' AND __SCHEMA__.__PREFIX___kafka_copied_from(connector, written) IS NOT NULL THEN
         RAISE WARNING 'the change of table % is not published, because its trigger belongs to the capture of another table', written::regclass;
     ELSIF current_setting('session_replication_role') = 'replica' AND __SCHEMA__.__PREFIX___kafka_replicates_changes() THEN
         RETURN;

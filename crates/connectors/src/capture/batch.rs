@@ -30,6 +30,8 @@ pub(super) struct Converter {
     held_keys: HashSet<String>,
     /// While a snapshot runs, the keys with a published change, each after its layout's hash. They need no read event.
     pub(super) published_keys: Option<HashSet<String>>,
+    /// A change up to this ID does not replace a snapshot row, because later writes may have been missed.
+    pub(super) last_earlier_change: i64,
 }
 
 struct Batch<'b> {
@@ -116,9 +118,12 @@ impl Converter {
             let rows = [&event.old, &event.new].into_iter().flatten().filter(|_| encoder.has_key());
             Vec::from_iter(rows.filter_map(|row| encoder.identity(row)))
         };
+        let replaces_row = change.id > self.last_earlier_change;
         match &mut batch.changed_keys {
-            Some(changed) if change.id != 0 => changed.extend(keys()),
-            Some(changed) if !changed.is_empty() && keys().iter().any(|key| changed.contains(key)) => {
+            Some(changed) if replaces_row => changed.extend(keys()),
+            Some(changed)
+                if change.id == 0 && !changed.is_empty() && keys().iter().any(|key| changed.contains(key)) =>
+            {
                 return Ok(Outcome::Passed);
             }
             _ => {}
@@ -141,7 +146,7 @@ impl Converter {
         match records.and_then(|records| batch.push(records)) {
             Ok(()) => {
                 if let Some(keys) =
-                    self.published_keys.as_mut().filter(|keys| change.id > 0 && keys.len() < MAX_PUBLISHED_KEYS)
+                    self.published_keys.as_mut().filter(|keys| replaces_row && keys.len() < MAX_PUBLISHED_KEYS)
                 {
                     keys.extend(qualified_keys().filter(|key| key.len() <= MAX_KEY_BYTES));
                 }

@@ -111,6 +111,7 @@ impl Publisher<'_> {
         }
         let published_keys = &mut self.converter.published_keys;
         *published_keys = self.connector.snapshot_rows.map(|_| published_keys.take().unwrap_or_default());
+        self.converter.last_earlier_change = self.connector.last_change_before_snapshot();
         let has_more = chunk.is_some() || !self.is_caught_up;
         let (mut converter, changes) = (std::mem::take(&mut self.converter), std::mem::take(&mut read.changes));
         let count = changes.len() as u32;

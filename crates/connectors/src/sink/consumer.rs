@@ -106,6 +106,10 @@ impl Item {
     }
 }
 
+fn may_succeed_in_parts(error: &ConnectorError) -> bool {
+    matches!(error, ConnectorError::Row { .. }) || matches!(error, ConnectorError::Store(error) if error.is_contended())
+}
+
 impl Consumer<'_> {
     /// Returns whether it has advanced an offset.
     async fn step(&mut self, topic: &Topic, keys: &[PartitionKey]) -> Result<bool> {
@@ -233,7 +237,7 @@ impl Consumer<'_> {
         }
     }
 
-    /// Halves a rejected slice until it has a single record.
+    /// Halves a slice that is rejected or needs another session's lock, until it has a single record.
     async fn write(&mut self, topic: &Topic, table: &Table, mut items: Vec<Item>) -> Result<()> {
         let dead_letter_topic = match &self.options.dead_letter_topic {
             Some(name) => self.context.store.catalog.topic(name).await?,
@@ -262,7 +266,7 @@ impl Consumer<'_> {
                 continue;
             }
             match self.commit(topic, table, &slice, dead_letter_topic.as_deref()).await {
-                Err(ConnectorError::Row { .. }) if slice.len() > 1 => {
+                Err(error) if slice.len() > 1 && may_succeed_in_parts(&error) => {
                     slices.push_front(slice.split_off(slice.len() / 2));
                     slices.push_front(slice);
                 }
@@ -311,7 +315,7 @@ impl Consumer<'_> {
                 (Err(unfit), ..) => return Err(ConnectorError::Failed(format!("cannot write a record: {unfit:?}"))),
             }
         }
-        batch.request = request::build(table, &changes);
+        batch.request = request::build(table, &changes, items.len() > 1);
         let advanced = Vec::from_iter(batch.offsets.iter().map(|(partition, range)| (*partition, range.end)));
         self.context.store.connectors.write_sink(self.sink, batch).await?;
         self.offsets.extend(advanced);

@@ -11,6 +11,7 @@ use crate::layout::{ColumnDefault, Kind};
 struct Request<'r> {
     key: Vec<&'r str>,
     steps: Vec<Step<'r>>,
+    can_split: bool,
 }
 
 #[derive(Serialize)]
@@ -23,14 +24,14 @@ struct Step<'r> {
     first: &'r RowChange,
 }
 
-/// `None` if there is no change.
-pub(super) fn build(table: &Table, changes: &[&RowChange]) -> Option<Vec<u8>> {
+/// `None` if there is no change. A batch that `can_split` fails instead of waiting for a lock.
+pub(super) fn build(table: &Table, changes: &[&RowChange], can_split: bool) -> Option<Vec<u8>> {
     // Triggers and foreign keys see every change in its order, and a change with unchanged values needs its predecessor.
     let is_ordered = table.has_triggers
         || changes.iter().any(|change| change.cells.contains(&Cell::Unchanged) || key_of(table, change).is_none());
     let steps = if is_ordered { in_order(table, changes) } else { last_of_each_key(table, changes) };
     let key = Vec::from_iter(table.key.iter().map(|position| table.layout.columns[*position].name.as_str()));
-    (!steps.is_empty()).then(|| serde_json::to_vec(&Request { key, steps }).ok()).flatten()
+    (!steps.is_empty()).then(|| serde_json::to_vec(&Request { key, steps, can_split }).ok()).flatten()
 }
 
 fn key_of<'r>(table: &Table, change: &'r RowChange) -> Option<Vec<&'r str>> {

@@ -80,6 +80,13 @@ pub struct Publication {
     pub warning: Option<String>,
 }
 
+impl Connector {
+    /// The highest ID that a change from before the running snapshot can have.
+    pub fn last_change_before_snapshot(&self) -> i64 {
+        self.snapshot_position.as_ref().and_then(|position| position["last_earlier_change"].as_i64()).unwrap_or(0)
+    }
+}
+
 impl SnapshotProgress {
     pub fn is_finished(&self) -> bool {
         self.next_position.is_none()

@@ -77,7 +77,7 @@ impl Connectors {
     }
 
     /// # Errors
-    /// After [`ConnectorError::Row`], nothing has changed. After any other error, load the sink again.
+    /// After [`ConnectorError::Row`] or [`StoreError::Contended`], nothing has changed. After any other error, load the sink again.
     pub async fn write_sink(&self, sink: &mut Connector, batch: SinkBatch) -> Result<(), ConnectorError> {
         let _permit = self.creator_permits.acquire().await;
         let mut connection = self.db.acquire_for_coordination().await?;

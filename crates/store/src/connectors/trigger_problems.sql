@@ -12,4 +12,13 @@ SELECT f.id, NOT f.is_executable OR f.outdated_table IS NOT NULL AS is_repairabl
        LATERAL (SELECT left(c.relname, -length('kafka_change')) FROM pg_class c WHERE c.oid = '{kafka_change}'::regclass) p(prefix),
        LATERAL (SELECT p.prefix, format('%I.%strigger_%s', f.schema, p.prefix, f.id)) n(prefix, trigger)
  WHERE f.table_id IS NOT NULL AND (NOT f.is_executable OR NOT f.is_registered OR f.outdated_table IS NOT NULL)
- ORDER BY f.id
+ UNION ALL
+SELECT a.id, false, format(
+           'table %s has copies of the capture triggers of table %s, which publish nothing; drop them with DROP TRIGGER: %s',
+           g.tgrelid::regclass, a.table_name, string_agg(quote_ident(g.tgname), ', ' ORDER BY g.tgname))
+  FROM {kafka_connector_access} a
+  JOIN pg_proc f ON f.pronamespace = a.function_schema AND f.proname LIKE '%\_trigger\_' || a.id
+  JOIN pg_depend d ON d.refclassid = 'pg_proc'::regclass AND d.refobjid = f.oid AND d.classid = 'pg_trigger'::regclass
+  JOIN pg_trigger g ON g.oid = d.objid AND g.tgparentid = 0 AND g.tgrelid <> a.table_id
+ GROUP BY a.id, a.table_name, g.tgrelid
+ ORDER BY 1, 3

@@ -267,3 +267,71 @@ async fn outdated_triggers_are_replaced_as_the_captures_role_without_delaying_th
     test.sql.wait("backlog + (SELECT count(*) FROM @kafka_outbox) FROM @connectors", "0").await;
     assert!(test.published_events("t").contains(&"c {b:0,id:2}".to_owned()));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn triggers_that_were_copied_to_another_table_publish_nothing_until_it_replaces_the_original() {
+    let mut test = Fixture::start(&format!("CREATE TABLE t (id int PRIMARY KEY); {CAPTURE}")).await;
+    test.sql.settle().await;
+    let mut writer = test.session().await;
+    test.sql
+        .run(
+            "CREATE SCHEMA tenant; CREATE TABLE tenant.t (LIKE t INCLUDING ALL); DO $$DECLARE g record; BEGIN \
+             FOR g IN SELECT oid, tgname FROM pg_trigger WHERE tgrelid = 't'::regclass LOOP \
+                EXECUTE replace(pg_get_triggerdef(g.oid), 'public.t', 'tenant.t'); END LOOP; END$$",
+        )
+        .await;
+    for (id, isolation) in ["REPEATABLE READ", "READ COMMITTED"].iter().enumerate() {
+        let writes = format!("INSERT INTO t VALUES ({id}); INSERT INTO tenant.t VALUES (9); DELETE FROM tenant.t");
+        writer.run(&format!("BEGIN ISOLATION LEVEL {isolation}; {writes}; COMMIT")).await;
+    }
+    assert_eq!(test.events("t").await, ["c {id:0}", "c {id:1}"]);
+    let problems = test.gateway.database().store().connectors.trigger_problems().await.unwrap();
+    assert!(problems[0].description.starts_with("table tenant.t has copies of"), "{problems:?}");
+
+    writer.run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1").await;
+    test.sql.run("DROP TABLE t; ALTER TABLE tenant.t SET SCHEMA public").await;
+    writer.run("INSERT INTO t VALUES (2); COMMIT; INSERT INTO t VALUES (3)").await;
+    test.sql.wait("records + (SELECT count(*) FROM @kafka_outbox) * 100 FROM @connectors", "4").await;
+    assert_eq!(test.published_events("t")[2..], ["c {id:2}", "c {id:3}"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sink_yields_its_locks_instead_of_making_the_application_deadlock() {
+    for timing in ["", "INITIALLY DEFERRED"] {
+        // The batch's last row takes until the application has waited for half of deadlock_timeout.
+        let mut test = Fixture::start(&format!(
+            "CREATE TABLE parent (id int PRIMARY KEY); INSERT INTO parent VALUES (1); \
+             CREATE TABLE t (id int PRIMARY KEY, parent int REFERENCES parent {timing}); CREATE SEQUENCE attempt; \
+             CREATE FUNCTION delay() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN IF nextval('attempt') = 1 THEN \
+                WHILE NOT EXISTS (SELECT FROM pg_locks WHERE relation = 't'::regclass \
+                    AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) \
+                    AND waitstart < clock_timestamp() - interval '500 ms') LOOP PERFORM pg_sleep(0.01); END LOOP; \
+             END IF; RETURN NEW; END$$; \
+             CREATE TRIGGER delay BEFORE INSERT ON t FOR EACH ROW WHEN (NEW.id = 3) EXECUTE FUNCTION delay(); \
+             SELECT @create_topic('t', 1); \
+             SELECT @send_json('t', NULL, jsonb_build_object('id', id, 'parent', 1)) FROM generate_series(1, 3) id"
+        ))
+        .await;
+        test.sql.wait("count(*) FROM @kafka_outbox", "0").await;
+        test.sql.run("SELECT @sink('t', 't')").await;
+        test.sql.wait("is_called FROM attempt", "true").await;
+        test.sql.run("BEGIN; ALTER TABLE parent ADD a int; ALTER TABLE t ADD a int; COMMIT").await;
+        test.sql.wait_for_rows("t", "(1,1,) (2,1,) (3,1,)").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sink_that_waits_for_a_row_holds_no_other_row() {
+    let mut test = Fixture::start(
+        "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0), (2, 0), (3, 0); \
+         SELECT @create_topic('t', 1); SELECT @send_json('t', NULL, jsonb_build_object('id', id, 'v', 1)) FROM t",
+    )
+    .await;
+    test.sql.wait("count(*) FROM @kafka_outbox", "0").await;
+    let mut app = test.session().await;
+    app.run("BEGIN; UPDATE t SET v = 9 WHERE id = 2").await;
+    test.sql.run("SELECT @sink('t', 't')").await;
+    test.sql.wait_for_rows("t", "(1,1) (2,0) (3,0)").await;
+    app.run("SELECT FROM t WHERE id = 1 FOR UPDATE NOWAIT; COMMIT").await;
+    test.sql.wait_for_rows("t", "(1,1) (2,1) (3,1)").await;
+}

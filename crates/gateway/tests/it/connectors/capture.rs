@@ -273,3 +273,23 @@ async fn changes_that_make_a_topic_incomplete_are_reported() {
     test.sql.run("CREATE TABLE child () INHERITS (u)").await;
     test.sql.wait_for_error("child tables").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_snapshot_includes_rows_with_changes_from_before_it() {
+    let capture = "SELECT @capture('t', 't', name => 't')";
+    let mut test = Fixture::start(&format!(
+        "CREATE TABLE t (id int PRIMARY KEY, v int); CREATE TABLE copy (LIKE t INCLUDING ALL); \
+         INSERT INTO t SELECT generate_series(1, 2500), 0; {capture}; SELECT @sink('t', 'copy')"
+    ))
+    .await;
+    test.sql.settle().await;
+    // One row is in the first chunk, and one in a later chunk.
+    test.sql
+        .run(&format!(
+            "UPDATE t SET v = 1 WHERE id IN (1, 2500); ALTER TABLE t DISABLE TRIGGER USER; UPDATE t SET v = 2; \
+             ALTER TABLE t ENABLE TRIGGER USER; {capture}"
+        ))
+        .await;
+    test.sql.settle().await;
+    test.sql.assert_equal("t", "copy").await;
+}
