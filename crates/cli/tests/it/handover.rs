@@ -154,7 +154,7 @@ async fn only_a_librdkafka_producer_with_missing_offsets_is_disconnected_until_i
     let (slow_to_commit, offsets) = add_offsets(&gateway, "librdkafka", "slow").await;
     commit_offsets(&mut others[0], offsets).await;
     others.push(slow_to_commit);
-    delay_offset_check(&database, started.elapsed()).await;
+    delay_offset_check(&database, &mut others[0], started.elapsed()).await;
 
     let (mut stalled, offsets) = add_offsets(&gateway, "librdkafka", "stalled").await;
     stalled.wait_closed().await;
@@ -173,9 +173,11 @@ async fn only_a_librdkafka_producer_with_missing_offsets_is_disconnected_until_i
 }
 
 /// Makes the gateway's next check for missing offsets take longer than `delay`.
-async fn delay_offset_check(database: &TestDatabase, delay: Duration) {
+async fn delay_offset_check(database: &TestDatabase, client: &mut Client, delay: Duration) {
     let (mut locker, mut observer) = (database.connection().await, database.connection().await);
     sqlx::raw_sql("BEGIN; LOCK queue.metadata_queue_kafka_transaction_offset").execute(&mut locker).await.unwrap();
+    // Causes another check, in case the pending one has run before the lock.
+    client.call(2, FindCoordinatorRequest::default().with_key("unused".into()).with_key_type(1)).await;
     let is_blocked = "count(*) > 0 FROM pg_stat_activity \
         WHERE datname = current_database() AND wait_event_type = 'Lock' AND query LIKE '%begun_us%'";
     wait_for_sql(&mut observer, is_blocked).await;
