@@ -142,7 +142,7 @@ impl Database {
     /// [`StoreError::Unavailable`] if the newest connection has found the primary read-only.
     pub(crate) fn require_writable(&self) -> Result<(), StoreError> {
         match self.inner.primary.pools_now().is_some_and(|pools| pools.is_read_only()) {
-            true => Err(StoreError::Unavailable(READ_ONLY_DATABASE.to_owned())),
+            true => Err(self.inner.primary.explain(StoreError::Unavailable(READ_ONLY_DATABASE.to_owned()))),
             false => Ok(()),
         }
     }

@@ -135,7 +135,10 @@ impl Pool {
 
     /// All are in use for longer than a statement may take: their server is silent, though the way to it, a proxy perhaps, is not.
     pub(super) fn is_stuck(&self) -> bool {
-        self.is_full() && self.given.lock().unwrap_or_else(PoisonError::into_inner).elapsed() > self.longest_use
+        // The attempts to connect to a read-only server also fill a pool.
+        self.reject_if_read_only(self.acquire_timeout).is_ok()
+            && self.is_full()
+            && self.given.lock().unwrap_or_else(PoisonError::into_inner).elapsed() > self.longest_use
     }
 
     /// Never waits or connects.

@@ -109,7 +109,7 @@ impl Primary {
     }
 
     /// A pool knows only that its own server gave it no connection.
-    fn explain(&self, error: StoreError) -> StoreError {
+    pub(super) fn explain(&self, error: StoreError) -> StoreError {
         match (&error, &*self.outage.borrow()) {
             (StoreError::Unavailable(_), Some(outage)) => outage.clone(),
             _ => error,
