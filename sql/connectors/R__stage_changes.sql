@@ -31,15 +31,16 @@ END
 $$;
 
 -- step: the table from which a table's capture triggers were copied
--- NULL if written is the captured table or one of its partitions. A table of the capture's own role also counts as captured if the
--- captured table is missing, or was renamed or dropped after the snapshot. IMMUTABLE for the same reason as kafka_is_registered.
+-- NULL if written is the captured table or one of its partitions. A table that the capture's role could capture also counts if the
+-- captured table is unknown, as after a restore and a rename, or was renamed or dropped after the snapshot. IMMUTABLE for the same reason
+-- as kafka_is_registered.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_copied_from(connector bigint, written regclass)
 RETURNS regclass
 LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
     RETURN (SELECT coalesce(c.table_id, written) FROM __SCHEMA__.__PREFIX___kafka_connector_access c
              WHERE c.id = connector AND (c.table_id = written OR c.table_id IN (SELECT pg_partition_ancestors(written))) IS NOT TRUE
-               AND (c.table_id::regclass::text = c.table_name OR EXISTS (SELECT FROM pg_class t WHERE t.oid = written AND t.relowner IS DISTINCT FROM c.role_id)));
+               AND (c.table_id::regclass::text = c.table_name OR EXISTS (SELECT FROM pg_class t WHERE t.oid = written AND NOT pg_has_role(c.role_id, t.relowner, 'USAGE'))));
 END
 $$;
 

@@ -296,6 +296,18 @@ async fn triggers_that_were_copied_to_another_table_publish_nothing_until_it_rep
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_table_that_is_renamed_after_a_restore_is_not_taken_for_a_copy() {
+    let (_database, mut sql, owner) = owned_by_a_role().await;
+    // A restored table has another OID.
+    sql.run(&format!(
+        "CREATE TABLE t (id int PRIMARY KEY); ALTER TABLE t OWNER TO {owner}; {CAPTURE} \
+         UPDATE @kafka_connector SET table_id = 1; ALTER TABLE t RENAME TO renamed; INSERT INTO renamed VALUES (1)"
+    ))
+    .await;
+    assert_eq!(sql.text("new_row FROM @kafka_change").await, "(1)");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_sink_yields_its_locks_instead_of_making_the_application_deadlock() {
     for timing in ["", "INITIALLY DEFERRED"] {
         // The batch's last row takes until the application has waited for half of deadlock_timeout.
