@@ -102,7 +102,7 @@ async fn the_replica_identity_of_the_parent_table_names_no_index() {
 }
 
 #[tokio::test]
-async fn a_suspension_of_ddl_creates_partitions_through_pg_partman_and_then_none() {
+async fn where_pg_partman_is_registered_a_suspension_of_ddl_creates_its_partitions_and_then_none() {
     let (database, mut sql) = registered(SchemaProfile::Lean, "Asia/Tokyo").await;
     run(&mut sql, "SELECT queue.metadata_queue_suspend_ddl(now() + '20 days')").await;
     let days = "SELECT count(*) FROM queue.metadata_queue_kafka_time_partitions() \

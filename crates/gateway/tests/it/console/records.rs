@@ -53,7 +53,9 @@ async fn the_statement_selects_the_records_of_its_query() {
         assert!(!expected.is_empty(), "{query}");
         let statement = api.ok("POST /records/sql", &query)["sql"].as_str().unwrap().to_owned();
         for setting in ["on", "off"] {
-            run(&mut sql, &format!("SET standard_conforming_strings = {setting}")).await;
+            // PostgreSQL 19 rejects `off`.
+            let set = format!("set_config('standard_conforming_strings', '{setting}', false)");
+            run(&mut sql, &format!("SELECT {set} WHERE current_setting('server_version_num')::int < 190000")).await;
             let rows = sqlx::raw_sql(AssertSqlSafe(statement.as_str())).fetch_all(&mut sql).await.expect(&statement);
             assert_eq!(
                 Vec::from_iter(rows.iter().map(|row| row.get::<i64, _>("offset").to_string())),

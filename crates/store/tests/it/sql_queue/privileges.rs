@@ -13,7 +13,8 @@ async fn each_function_needs_only_its_own_grant() {
     let role = format!("role_{}", uuid::Uuid::new_v4().simple());
     owner.run(&format!("CREATE ROLE {role}; GRANT USAGE ON SCHEMA queue TO {role}")).await;
     let mut worker = Session::new(&database).await;
-    let settings = "SET search_path = ''; SET enable_indexscan = off; SET standard_conforming_strings = off; \
+    let settings = "SET search_path = ''; SET enable_indexscan = off; \
+        SELECT set_config('standard_conforming_strings', 'off', false) WHERE current_setting('server_version_num')::int < 190000; \
         SET DateStyle = 'German'; SET IntervalStyle = 'sql_standard'; SET bytea_output = 'escape'; SET array_nulls = off";
     worker.run(&format!("SET ROLE {role}; {settings}")).await;
     for call in [
