@@ -51,5 +51,7 @@ async fn too_few_locks_for_the_time_partitions_are_told() {
     let many = database.store_with(|config| config.postgres.db_max_connections = 10_000);
     let note = notes(&many).await.remove(0);
     assert!(note.contains("10000 connections that read 5 time partitions"), "{note}");
-    assert!(note.contains("raise max_locks_per_transaction from "), "{note}");
+    let setting = "SELECT current_setting('max_locks_per_transaction')::bigint";
+    let current = crate::number(&mut database.connection().await, setting).await;
+    assert!(note.contains(&format!("raise max_locks_per_transaction from {current} to ")), "{note}");
 }

@@ -291,7 +291,7 @@ async fn triggers_that_were_copied_to_another_table_publish_nothing_until_it_rep
     writer.run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1").await;
     test.sql.run("DROP TABLE t; ALTER TABLE tenant.t SET SCHEMA public").await;
     writer.run("INSERT INTO t VALUES (2); COMMIT; INSERT INTO t VALUES (3)").await;
-    test.sql.wait("records + (SELECT count(*) FROM @kafka_outbox) * 100 FROM @connectors", "4").await;
+    test.sql.wait("(records, (SELECT count(*) FROM @kafka_outbox)) FROM @connectors", "(4,0)").await;
     assert_eq!(test.published_events("t")[2..], ["c {id:2}", "c {id:3}"]);
 }
 
