@@ -21,6 +21,7 @@ sys.path[:0] = [str(COMPAT), str(COMPAT / "applications/connect")]
 from equal_events import compare  # noqa: E402
 from harness.gateway import Gateway, data_dir, url_of  # noqa: E402
 from harness.wait import wait_for  # noqa: E402
+from modes import SERVER_LIMITS, check_modes  # noqa: E402
 from worker import Worker, process  # noqa: E402
 
 #: What the application does at a time, each line a transaction. Each tells its changes in their order: Debezium's letter,
@@ -168,6 +169,9 @@ class Table:
     def a_capture_publishes_the_same_events(self):
         compare(self.server, self.database, lambda commands: sql(self.database, commands), self.worker.ask)
 
+    def sinks_store_the_events_of_every_mode(self):
+        check_modes(self.database, lambda commands: sql(self.database, commands), self.worker.ask)
+
     def check_warns_only_without_the_documented_timeout(self):
         def warns():
             done = subprocess.run([self.binary, "check", "--database-url", self.database], capture_output=True, text=True, check=True)
@@ -212,7 +216,7 @@ def main(binary, work, jars):
     with data_dir() as data, contextlib.ExitStack() as stack:
         arguments = ["dev", "--data-dir", str(data)]
         with Gateway(binary, arguments, folder / "gateway-before.log"):
-            sql(url_of(data), page.logical)
+            sql(url_of(data), page.logical + SERVER_LIMITS)
         server = stack.enter_context(Gateway(binary, arguments, folder / "gateway.log")).kafka
 
         def start_worker():
@@ -224,6 +228,7 @@ def main(binary, work, jars):
             table.nothing_else_is_captured,
             table.the_slot_lets_go_of_what_only_the_gateway_has_written,
             table.a_capture_publishes_the_same_events,
+            table.sinks_store_the_events_of_every_mode,
             table.check_warns_only_without_the_documented_timeout,
             table.a_fast_shutdown_does_not_wait_for_the_default_timeout,
         )
