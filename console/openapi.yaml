@@ -509,7 +509,7 @@ paths:
     parameters: [{ $ref: "#/components/parameters/Name" }]
     post:
       operationId: resumeConnector
-      summary: Resume a connector, retry its failed changes or records, and clear its warning.
+      summary: Resume a connector, and retry its failed changes or records. If it was not paused, dismiss its differences.
       requestBody:
         required: true
         content:
@@ -520,6 +520,19 @@ paths:
                 skip_failed: { type: boolean, description: Permanently skip the failed changes or records. }
       responses:
         "204": { description: The connector is not paused. }
+        default: { $ref: "#/components/responses/Error" }
+  /connector/resync:
+    parameters: [{ $ref: "#/components/parameters/Name" }]
+    post:
+      operationId: resyncConnector
+      summary: Start to make a capture's topic or a sink's table agree with the captured table.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { type: object, properties: { dry_run: { type: boolean, description: Only count the differences. } } }
+      responses:
+        "204": { description: The resync has started. }
         default: { $ref: "#/components/responses/Error" }
 
   /subjects:
@@ -942,9 +955,9 @@ components:
       properties:
         name: { type: string }
         kind:
-          enum: [classic, consumer, share, sql, pgqueue]
-          description: "`classic`, `consumer` and `share` are Kafka's group types. `sql` uses the SQL functions, and `pgqueue` is DataHub's workers."
-        state: { type: string, description: "Kafka's group state, such as Stable or Empty. Active or Idle for `sql` and `pgqueue`." }
+          enum: [classic, consumer, share, sql, pgqueue, sink]
+          description: "`classic`, `consumer` and `share` are Kafka's group types. `sql` uses the SQL functions, `pgqueue` is DataHub's workers, and `sink` is a connector."
+        state: { type: string, description: "Kafka's group state, such as Stable or Empty. Active or Idle for `sql`, `pgqueue` and `sink`." }
         members: { type: integer }
         topics: { type: array, items: { type: string } }
         lag_records: { $ref: "#/components/schemas/Int64" }
@@ -1062,13 +1075,13 @@ components:
       type: object
       description: A row of the view `metadata_queue_connectors`; see docs/connectors.md.
       required: [name, kind, table, topic, state, backlog, backlog_seconds, records, held, dead_letters, snapshot_rows,
-        snapshot_estimate, error, warning, role, options]
+        snapshot_estimate, error, warning, role, options, resync]
       properties:
         name: { type: string }
         kind: { enum: [capture, sink] }
         table: { type: string }
         topic: { type: string }
-        state: { enum: [running, snapshot, paused, failed, removing] }
+        state: { enum: [running, snapshot, resync, paused, failed, removing] }
         backlog: { $ref: "#/components/schemas/Int64" }
         backlog_seconds: { type: [number, "null"] }
         records: { type: integer }
@@ -1080,6 +1093,21 @@ components:
         warning: { type: [string, "null"] }
         role: { type: [string, "null"] }
         options: { type: object, additionalProperties: true }
+        resync:
+          type: [object, "null"]
+          description: The progress or result of the latest resync.
+          required: [dry_run, started_at, phase, checked, total, missing, changed, extra, moved, error]
+          properties:
+            dry_run: { type: boolean }
+            started_at: { type: string }
+            phase: { enum: [waiting, reading_topic, comparing, deleting, writing, cleaning_up, done, failed] }
+            checked: { type: integer }
+            total: { type: [integer, "null"] }
+            missing: { type: integer }
+            changed: { type: integer }
+            extra: { type: integer }
+            moved: { type: integer }
+            error: { type: [string, "null"] }
     SchemaFormat: { enum: [AVRO, PROTOBUF, JSON] }
     Transaction:
       type: object

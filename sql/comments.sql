@@ -303,7 +303,8 @@ COMMENT ON FUNCTION __SCHEMA__.__PREFIX___capture IS
 the table''s writers until you commit. Calling it again replaces the options. If triggers are
 missing or disabled, it also restores them and takes a new snapshot.
 
-- `topic`: Is created if needed, with `partitions`. The default is the table''s qualified name.
+- `topic`: Is created if needed, with `partitions`, and compacted if the table has a primary key.
+  The default is the table''s qualified name.
 - `format`: `debezium`, `debezium-schema`, `avro` or `json`.
 - `columns`: The columns of the value. The default is all, including later ones.
 - `snapshot`: Pass false to publish only later changes.
@@ -329,9 +330,21 @@ the offsets.
   time. A `bigint` time is in Unix milliseconds.
 - `name`: The default has the form `prices-to-public.prices`.
 - `search_path`: Applies to the table''s triggers.
+- `key_format`: `text`, `json`, or `integer` for Java''s Short, Integer and Long serializers.
+  `none` ignores keys and tombstones.
+- `value_format`: `debezium` for envelopes and flattened events, or `json` for plain rows.
+- `time_unit`: The unit of times that are numbers without a schema: `seconds`, `milliseconds`,
+  `microseconds` or `nanoseconds`. With `adaptive` and `adaptive_time_microseconds`, it follows
+  each column''s precision, as in Debezium.
+- `decimal_format`: `text`, or `base64` for unscaled integers with each column''s scale.
+- `column_formats`: A JSON object that overrides these for single columns, with a time unit,
+  `days`, `text`, `hex`, `base64`, or `base64:2` for a decimal with the scale 2.
+- `partial_updates`: If true, an update keeps the columns that its record omits. If false, it
+  resets them. The default resets only columns that earlier records have filled.
 
 Errors: 42704 if the topic does not exist. 55006 if consumers use the group. 42809, 42703, 42710
-and 42P19 as for `capture`. 0A000 for a deferrable primary key.
+and 42P19 as for `capture`. 0A000 for a key that does not allow upserts, or a foreign key with
+an action.
 
 Privileges: `EXECUTE` on `__PREFIX___register_sink`, and `INSERT` on the table. A table with a
 primary key also needs `SELECT`, `UPDATE` and `DELETE`.';
@@ -347,13 +360,26 @@ Privileges: `EXECUTE`, for the connector''s role, the owner of a captured table 
 role.';
 
 COMMENT ON FUNCTION __SCHEMA__.__PREFIX___resume_connector IS
-'Resumes a connector, retries its failures and clears its warning. It returns whether the connector
-was paused.
+'Resumes a connector and retries its failures. It returns whether the connector was paused. If it was
+not, a call without `skip_failed` also dismisses the warnings about differences.
 
 - `skip_failed`: Also deletes a capture''s held changes, or skips the records at which a sink has
   stopped.
 
 Errors and privileges are those of `pause_connector`.';
+
+COMMENT ON FUNCTION __SCHEMA__.__PREFIX___resync IS
+'Starts to repair a copy while writers continue, and returns immediately. A capture publishes the rows
+and deletes in which its topic differs from its table. A sink updates, inserts and deletes the rows
+in which its table differs from the captured table. The view `connectors` shows the progress.
+Calling it again starts over.
+
+- `dry_run`: Only counts the differences.
+
+Errors: 42704 if the connector does not exist. 22023 if it is paused, or unless its topic has
+exactly one working capture of a table with a primary key.
+
+Privileges: Those of `pause_connector`, for the connector and the capture.';
 
 COMMENT ON FUNCTION __SCHEMA__.__PREFIX___remove_connector IS
 'Removes a connector with its triggers or offsets, and keeps the table and the topic. It briefly
@@ -500,7 +526,7 @@ COMMENT ON COLUMN __SCHEMA__.__PREFIX___connectors.kind IS '`capture` or `sink`.
 COMMENT ON COLUMN __SCHEMA__.__PREFIX___connectors."table" IS 'The table.';
 COMMENT ON COLUMN __SCHEMA__.__PREFIX___connectors.topic IS 'The topic.';
 COMMENT ON COLUMN __SCHEMA__.__PREFIX___connectors.state IS
-'`running`, `snapshot`, `paused`, `failed` or `removing`.';
+'`running`, `snapshot`, `resync`, `paused`, `failed` or `removing`.';
 COMMENT ON COLUMN __SCHEMA__.__PREFIX___connectors.backlog IS
 'A capture''s unpublished changes, counted up to a million, or a sink''s lag.';
 COMMENT ON COLUMN __SCHEMA__.__PREFIX___connectors.backlog_age IS
@@ -517,11 +543,14 @@ COMMENT ON COLUMN __SCHEMA__.__PREFIX___connectors.snapshot_estimate IS
 COMMENT ON COLUMN __SCHEMA__.__PREFIX___connectors.error IS
 'Why the connector has failed. It can quote values.';
 COMMENT ON COLUMN __SCHEMA__.__PREFIX___connectors.warning IS
-'Why the table and the topic may differ.';
+'Why the copy may differ from its source, or the sink may stall.';
 COMMENT ON COLUMN __SCHEMA__.__PREFIX___connectors.role IS 'The role whose privileges apply.';
 COMMENT ON COLUMN __SCHEMA__.__PREFIX___connectors.options IS
 'The options given to `capture` or `sink`.';
 COMMENT ON COLUMN __SCHEMA__.__PREFIX___connectors.created_at IS 'The creation time.';
+COMMENT ON COLUMN __SCHEMA__.__PREFIX___connectors.resync IS
+'The latest resync as JSON: its `phase`, the `checked` and `total` items of that phase, and the numbers of
+`missing`, `changed`, `extra` and `moved` rows. The last phase is `done`, or `failed` with an `error`.';
 
 COMMENT ON VIEW __SCHEMA__.__PREFIX___held_changes IS
 'One row for each change that a capture cannot publish. It shows whole rows, including columns that

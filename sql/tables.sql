@@ -149,6 +149,10 @@ CREATE TABLE queue.metadata_queue_kafka_connector (
     running_as name COLLATE "C",
     created_at timestamptz NOT NULL DEFAULT now(),
     missed_change bigint NOT NULL DEFAULT 1,
+    state jsonb NOT NULL DEFAULT '{}'::jsonb,
+    differences jsonb NOT NULL DEFAULT '{}'::jsonb,
+    resync jsonb,
+    resync_position jsonb,
     PRIMARY KEY (id),
     UNIQUE (name)
 ) WITH (fillfactor=20, autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
@@ -491,6 +495,18 @@ CREATE INDEX metadata_queue_kafka_queue_waiting_due ON queue.metadata_queue_kafk
 CREATE INDEX metadata_queue_kafka_queue_waiting_heads ON queue.metadata_queue_kafka_queue_waiting (queue_id, priority, first_seq) WHERE key_hash IS NOT NULL AND due_at < 'infinity'::timestamp with time zone AND upper(seqs) > (first_seq + 1);
 CREATE INDEX metadata_queue_kafka_queue_waiting_imported ON queue.metadata_queue_kafka_queue_waiting (queue_id) WHERE is_imported;
 CREATE INDEX metadata_queue_kafka_queue_waiting_key ON queue.metadata_queue_kafka_queue_waiting (key_hash, queue_id, due_at, first_seq) WHERE key_hash IS NOT NULL;
+
+CREATE TABLE queue.metadata_queue_kafka_resync_key (
+    connector_id bigint NOT NULL,
+    identity bytea NOT NULL,
+    place bigint NOT NULL,
+    status "char" NOT NULL,
+    partition_id integer NOT NULL,
+    record_offset bigint NOT NULL,
+    digest bigint,
+    key bytea NOT NULL,
+    PRIMARY KEY (connector_id, identity, place)
+);
 
 CREATE TABLE queue.metadata_queue_kafka_retention (
     topic_id bigint NOT NULL,

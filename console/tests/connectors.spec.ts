@@ -26,3 +26,29 @@ test("shows why a sink has stopped, skips the record, and pauses and removes the
   await ui.confirm("Remove sink");
   await expect(page.getByText("No connectors")).toBeVisible();
 });
+
+test("resyncs a capture, keeps its actions in view and labels a sink's group", async ({ ui, page, clients }) => {
+  await page.setViewportSize({ width: 1360, height: 800 });
+  const table = "customer_subscription_billing_events_by_region_and_quarter";
+  await clients.sql(`CREATE TABLE ${table} (id int PRIMARY KEY); CREATE TABLE copy (id int PRIMARY KEY);
+    INSERT INTO ${table} VALUES (1), (2); SELECT queue.capture('${table}'); SELECT queue.sink('public.${table}', 'copy')`);
+  await expect.poll(() => clients.sql("SELECT array_agg(id ORDER BY id) FROM copy")).toContain("{1,2}");
+  await clients.sql(`TRUNCATE ${table}; INSERT INTO ${table} VALUES (2)`);
+
+  await ui.open("connectors");
+  const row = ui.rows("Connectors").filter({ hasText: "Capture" });
+  await expect(row).toContainText("truncated");
+  await expect(row.getByRole("button", { name: "Remove" })).toBeInViewport({ ratio: 1 });
+  await row.getByRole("button", { name: "Resync" }).click();
+  await page.getByLabel("Only count").check();
+  await ui.confirm("Resync");
+  await expect(row).toContainText("found 0 missing, 0 changed, 1 extra");
+  await row.getByRole("button", { name: "Resync" }).click();
+  await ui.confirm("Resync");
+  await expect(row).toContainText("repaired 0 missing, 0 changed, 1 extra");
+  await expect(row).not.toContainText("truncated");
+  await expect.poll(() => clients.sql("SELECT array_agg(id) FROM copy")).toContain("{2}");
+
+  await ui.open("groups");
+  await expect(page.getByRole("cell", { name: "Sink", exact: true })).toBeVisible();
+});

@@ -20,7 +20,7 @@ test("disables every change in read-only mode, even for a super user", async ({ 
     ["topic", { name: "orders", tab: "partitions" }, ["Add partitions"]],
     ["topic", { name: "orders", tab: "configuration" }, ["Edit retention.ms", "Reset retention.ms"]],
     ["queue", { group: "mailers", topic: "emails" }, ["Redrive", "Pause", "Edit settings"]],
-    ["connectors", {}, ["Pause", "Remove"]],
+    ["connectors", {}, ["Resync", "Pause", "Remove"]],
     ["transactions", {}, ["Abort"]],
     ["users", {}, ["Create user", "Change password", "Delete"]],
     ["acls", {}, ["Create ACL", "Delete"]],

@@ -65,7 +65,8 @@ $$;
 -- Runs with the caller's privileges, so that the function that writes the table belongs to the caller.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___sink(topic text, "table" regclass, dead_letter_topic text DEFAULT NULL, key_column text DEFAULT NULL, value_column text DEFAULT NULL,
     headers_column text DEFAULT NULL, partition_column text DEFAULT NULL, offset_column text DEFAULT NULL, timestamp_column text DEFAULT NULL,
-    name text DEFAULT NULL, search_path text DEFAULT current_setting('search_path'))
+    name text DEFAULT NULL, search_path text DEFAULT current_setting('search_path'), key_format text DEFAULT NULL, value_format text DEFAULT NULL,
+    time_unit text DEFAULT NULL, decimal_format text DEFAULT NULL, column_formats jsonb DEFAULT NULL, partial_updates boolean DEFAULT NULL)
 RETURNS text
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
@@ -73,14 +74,31 @@ AS $$
 DECLARE
     mapped    CONSTANT text[] := array_remove(ARRAY[key_column, value_column, headers_column, partition_column, offset_column, timestamp_column], NULL);
     missing   text;
+    invalid   record;
     connector __SCHEMA__.__PREFIX___kafka_connector;
 BEGIN
     IF topic IS NULL OR "table" IS NULL THEN
         RAISE EXCEPTION 'topic and table must not be NULL' USING ERRCODE = 'null_value_not_allowed';
     ELSIF cardinality(mapped) <> (SELECT count(DISTINCT m) FROM unnest(mapped) m) THEN
         RAISE EXCEPTION 'a column can hold only one part of a record' USING ERRCODE = 'invalid_parameter_value';
+    ELSIF jsonb_typeof(column_formats) <> 'object' THEN
+        RAISE EXCEPTION 'column_formats must be a JSON object' USING ERRCODE = 'invalid_parameter_value', HINT = 'For example: {"day": "days"}.';
+    ELSIF key_format = 'none' AND key_column IS NOT NULL THEN
+        RAISE EXCEPTION 'key_column cannot be combined with key_format none' USING ERRCODE = 'invalid_parameter_value';
     END IF;
-    PERFORM __SCHEMA__.__PREFIX___kafka_check_columns("table", mapped);
+    SELECT * INTO invalid
+      FROM (VALUES ('key_format', key_format, 'json, text, integer, none'), ('value_format', value_format, 'json, debezium'),
+                   ('time_unit', time_unit, 'seconds, milliseconds, microseconds, nanoseconds, adaptive, adaptive_time_microseconds'),
+                   ('decimal_format', decimal_format, 'text, base64')
+            UNION ALL
+            SELECT format('the format of column "%s"', f.key), coalesce(f.value, 'null'),
+                   'days, seconds, milliseconds, microseconds, nanoseconds, text, hex, base64, base64:SCALE'
+              FROM jsonb_each_text(column_formats) f WHERE f.value ~ '^base64:-?[0-9]{1,4}$' IS NOT TRUE) o(name, value, choices)
+     WHERE o.value <> ALL (string_to_array(replace(o.choices, ', base64:SCALE', ''), ', ')) LIMIT 1;
+    IF FOUND THEN
+        RAISE EXCEPTION '% must be one of %, not "%"', invalid.name, invalid.choices, invalid.value USING ERRCODE = 'invalid_parameter_value';
+    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_columns("table", mapped || ARRAY(SELECT jsonb_object_keys(column_formats)));
     SELECT string_agg(p, ', ') INTO missing FROM unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) p
      WHERE NOT has_table_privilege("table", p) AND (p = 'INSERT' OR EXISTS (SELECT FROM pg_index i WHERE i.indrelid = "table" AND i.indisprimary));
     IF missing IS NOT NULL THEN
@@ -88,10 +106,26 @@ BEGIN
     END IF;
     connector := __SCHEMA__.__PREFIX___register_sink(current_user, "table", name, topic, jsonb_strip_nulls(jsonb_build_object(
         'dead_letter_topic', dead_letter_topic, 'key_column', key_column, 'value_column', value_column, 'headers_column', headers_column,
-        'partition_column', partition_column, 'offset_column', offset_column, 'timestamp_column', timestamp_column)));
+        'partition_column', partition_column, 'offset_column', offset_column, 'timestamp_column', timestamp_column, 'key_format', key_format,
+        'value_format', value_format, 'time_unit', time_unit, 'decimal_format', decimal_format, 'column_formats', column_formats,
+        'partial_updates', partial_updates)));
     PERFORM __SCHEMA__.__PREFIX___kafka_create_creator_function(connector, search_path);
     PERFORM __SCHEMA__.__PREFIX___register_sink(current_user);
     RETURN connector.name;
+END
+$$;
+
+-- Earlier releases had no formats. Their function still works, and is kept if another object depends on it.
+DO $$
+DECLARE
+    types CONSTANT text := 'text, regclass' || repeat(', text', 9);
+BEGIN
+    PERFORM __SCHEMA__.__PREFIX___kafka_replace_function('sink', types, types || repeat(', text', 4) || ', jsonb, boolean');
+    BEGIN
+        EXECUTE format('DROP FUNCTION IF EXISTS __SCHEMA__.__PREFIX___sink_v1(%s)', types);
+    EXCEPTION WHEN dependent_objects_still_exist THEN
+        NULL;
+    END;
 END
 $$;
 
@@ -145,11 +179,54 @@ BEGIN
     END IF;
     -- A partition count of 0 lets the sink create offsets that were deleted.
     UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET is_paused = false, error = NULL, warning = NULL, stopped_at = NULL, partition_count = 0 WHERE c.id = connector.id;
+    -- A call with another purpose does not dismiss the differences.
+    IF NOT connector.is_paused AND skip_failed IS NOT TRUE THEN
+        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET differences = '{}', state = c.state - 'stale_columns' WHERE c.id = connector.id;
+    END IF;
     RETURN connector.is_paused;
 END
 $$;
 
 REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___resume_connector FROM PUBLIC;
+
+-- step: resync
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___resync(name text, dry_run boolean DEFAULT false)
+RETURNS void
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+AS $$
+DECLARE
+    connector CONSTANT __SCHEMA__.__PREFIX___kafka_connector := __SCHEMA__.__PREFIX___kafka_lock_connector(name);
+    captures  CONSTANT __SCHEMA__.__PREFIX___kafka_connector[] := ARRAY(SELECT c FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.kind = 'capture' AND c.topic = connector.topic);
+    capture   CONSTANT __SCHEMA__.__PREFIX___kafka_connector := captures[1];
+    problem   text;
+BEGIN
+    IF dry_run IS NULL THEN
+        RAISE EXCEPTION 'dry_run must not be NULL' USING ERRCODE = 'null_value_not_allowed';
+    ELSIF capture.id IS NOT NULL THEN
+        -- A sink is compared with the captured table, which can have rows that were never published.
+        PERFORM __SCHEMA__.__PREFIX___kafka_authorize_connector(capture);
+    END IF;
+    problem := CASE
+        WHEN connector.is_paused THEN 'it is paused; resume it first'
+        WHEN capture.id IS NULL OR capture.is_removed THEN 'its topic has no capture; to write the records again, reset the offsets of its group'
+        WHEN cardinality(captures) > 1 THEN 'its topic has several captures, and the records do not show which keys belong to each'
+        WHEN __SCHEMA__.__PREFIX___kafka_table_state(capture.id)->'key' = '[]' THEN 'the captured table has no primary key'
+        WHEN connector.options ?| '{key_column, value_column}' OR (SELECT s.key IS NULL FROM __SCHEMA__.__PREFIX___kafka_sink_table s WHERE s.id = connector.id)
+            THEN 'its table is not a copy with the primary key of the captured table'
+        ELSE (SELECT 'the capture has failed: ' || c.error FROM __SCHEMA__.__PREFIX___connectors c WHERE c.name = capture.name) END;
+    IF problem IS NOT NULL THEN
+        RAISE EXCEPTION 'cannot resync connector "%": %', name, problem USING ERRCODE = 'invalid_parameter_value';
+    END IF;
+    UPDATE __SCHEMA__.__PREFIX___kafka_connector c
+       SET resync = jsonb_build_object('dry_run', dry_run, 'phase', 'waiting', 'started_at', clock_timestamp()), resync_position = jsonb_build_object('capture', capture.id)
+     WHERE c.id = connector.id;
+    RAISE NOTICE 'a gateway runs the resync; the column resync of the view __PREFIX___connectors shows its progress and result';
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___resync FROM PUBLIC;
 
 -- step: remove_connector
 -- Returns false if a gateway has yet to publish the last changes, after which it calls this function again.
@@ -169,11 +246,12 @@ BEGIN
     -- An older snapshot may not show the last changes.
     IF connector.kind = 'capture' AND discard_backlog IS NOT TRUE AND (current_setting('transaction_isolation') IN ('repeatable read', 'serializable')
             OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_change s WHERE s.connector_id = connector.id)) THEN
-        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET is_removed = true, is_paused = false, snapshot_position = NULL WHERE c.id = connector.id;
+        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET is_removed = true, is_paused = false, snapshot_position = NULL, resync = NULL, resync_position = NULL WHERE c.id = connector.id;
         RETURN false;
     END IF;
     EXECUTE format('DROP FUNCTION IF EXISTS %I.__PREFIX___run_%s(jsonb)', home, connector.id);
     DELETE FROM __SCHEMA__.__PREFIX___kafka_change s WHERE s.connector_id = connector.id;
+    DELETE FROM __SCHEMA__.__PREFIX___kafka_resync_key k WHERE k.connector_id = connector.id;
     DELETE FROM __SCHEMA__.__PREFIX___consumer_offset o WHERE o.consumer_group = connector.name AND o.topic_id = connector.topic_id;
     DELETE FROM __SCHEMA__.__PREFIX___consumer_registration r WHERE r.consumer_group = connector.name AND r.topic_id = connector.topic_id;
     DELETE FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.id = connector.id;
@@ -191,7 +269,7 @@ BEGIN
     FOR gateway IN SELECT a.grantee FROM pg_class c, aclexplode(c.relacl) a
                     WHERE c.oid = '__SCHEMA__.__PREFIX___kafka_cluster'::regclass AND a.privilege_type = 'UPDATE' AND a.grantee NOT IN (0, c.relowner)
                     UNION SELECT member FROM pg_auth_members WHERE roleid = 'pg_write_all_data'::regrole LOOP
-        EXECUTE format('GRANT EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___pause_connector, __SCHEMA__.__PREFIX___resume_connector, __SCHEMA__.__PREFIX___remove_connector TO %s', gateway);
+        EXECUTE format('GRANT EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___pause_connector, __SCHEMA__.__PREFIX___resume_connector, __SCHEMA__.__PREFIX___remove_connector, __SCHEMA__.__PREFIX___resync TO %s', gateway);
     END LOOP;
 END
 $$;

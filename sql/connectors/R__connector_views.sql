@@ -47,11 +47,69 @@ SELECT c.id FROM __SCHEMA__.__PREFIX___kafka_connector c JOIN __SCHEMA__.__PREFI
          JOIN pg_trigger g ON g.oid = d.objid
         WHERE f.proname = ('__PREFIX___trigger_' || c.id)::name);
 
+-- step: the tables whose constraints apply to a sink
+-- These are its table with the partitions and ancestors. key is NULL if the sink only inserts.
+CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___kafka_sink_table AS
+SELECT c.id, c.topic, a.table_id, t.members, t.key
+  FROM __SCHEMA__.__PREFIX___kafka_connector c JOIN __SCHEMA__.__PREFIX___kafka_connector_access a ON a.id = c.id CROSS JOIN LATERAL (SELECT ARRAY(
+           WITH RECURSIVE tree(id, is_below) AS (
+               SELECT a.table_id, unnest('{true,false}'::boolean[])
+               UNION ALL SELECT CASE WHEN t.is_below THEN i.inhrelid ELSE i.inhparent END, t.is_below FROM tree t, LATERAL (
+                         SELECT * FROM pg_inherits i WHERE t.is_below AND i.inhparent = t.id UNION ALL SELECT * FROM pg_inherits i WHERE NOT t.is_below AND i.inhrelid = t.id) i)
+           SELECT DISTINCT t.id FROM tree t) AS members,
+       (SELECT array_agg(k.attname::text) FROM pg_constraint p JOIN pg_attribute k ON k.attrelid = p.conrelid AND k.attnum = ANY (p.conkey)
+         WHERE p.conrelid = a.table_id AND p.contype = 'p' HAVING bool_or(k.attname = c.options->>'offset_column') IS NOT TRUE) AS key OFFSET 0) t
+ WHERE c.kind = 'sink';
+
+-- step: the constraints that depend on the order of a sink's records
+-- A sink never updates a primary key, so an ON UPDATE action matters only for other columns.
+CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___kafka_sink_constraint AS
+SELECT s.id, k.can_lose_rows, k.description
+  FROM __SCHEMA__.__PREFIX___kafka_sink_table s CROSS JOIN LATERAL (
+       SELECT s.key IS NOT NULL AND (f.confdeltype IN ('c', 'n', 'd') OR f.confupdtype IN ('c', 'n', 'd') AND NOT i.indisprimary),
+              format('foreign key %I of table %s', f.conname, f.conrelid::regclass)
+         FROM pg_constraint f JOIN pg_index i ON i.indexrelid = f.conindid
+        WHERE f.contype = 'f' AND f.conparentid = 0 AND to_jsonb(f)->>'conenforced' IS DISTINCT FROM 'false' AND f.oid = ANY (ARRAY(
+              SELECT d.objid FROM pg_depend d WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid = ANY (s.members) AND d.classid = 'pg_constraint'::regclass))
+          AND (f.conrelid = ANY (s.members) OR s.key IS NOT NULL)
+       UNION ALL
+       SELECT false, format(CASE WHEN i.indisexclusion THEN 'exclusion constraint %I' ELSE 'unique index %I' END, x.relname)
+         FROM pg_index i JOIN pg_class x ON x.oid = i.indexrelid
+        WHERE i.indrelid = ANY (s.members) AND NOT x.relispartition AND s.key IS NOT NULL AND (i.indisexclusion OR i.indisunique AND NOT s.key <@ ARRAY(
+              SELECT k.attname::text FROM pg_attribute k WHERE k.attrelid = i.indrelid AND k.attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1])))
+       UNION ALL
+       -- These can read other rows.
+       SELECT false, format(CASE c.contype WHEN 't' THEN 'constraint trigger %I' ELSE 'check constraint %I' END, c.conname)
+         FROM pg_constraint c
+        WHERE c.conrelid = ANY (s.members) AND c.conislocal AND (c.contype = 't' OR c.contype = 'c' AND EXISTS (
+              SELECT FROM pg_depend d JOIN pg_proc p ON p.oid = d.refobjid
+               WHERE d.classid = 'pg_constraint'::regclass AND d.objid = c.oid AND d.refclassid = 'pg_proc'::regclass AND p.provolatile <> 'i'))
+       ) k(can_lose_rows, description);
+
+-- step: the warnings that follow from a sink's table
+CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___kafka_sink_warning AS
+SELECT s.id, w.message
+  FROM __SCHEMA__.__PREFIX___kafka_sink_table s JOIN __SCHEMA__.__PREFIX___kafka_connector c ON c.id = s.id CROSS JOIN LATERAL (
+       SELECT format(CASE WHEN k.can_lose_rows THEN 'rows can be lost through the action of %s, because partitions and sinks advance independently; drop it'
+                          ELSE 'the sink can stall on %s, because partitions and sinks advance independently; drop it if the source enforces it' END,
+                     string_agg(k.description, ', ' ORDER BY k.description))
+         FROM __SCHEMA__.__PREFIX___kafka_sink_constraint k WHERE k.id = s.id GROUP BY k.can_lose_rows
+       UNION ALL
+       SELECT format('the primary key lacks column %s of the topic''s key, so changes from different partitions can overwrite or delete a row out of order', min(k->>0))
+         FROM __SCHEMA__.__PREFIX___kafka_connector source JOIN __SCHEMA__.__PREFIX___topic t ON t.topic_name = source.topic AND t.partition_count > 1, jsonb_array_elements(source.state->'table'->'key') k
+        WHERE source.kind = 'capture' AND source.topic = s.topic AND s.key IS NOT NULL AND c.options->>'key_column' = ANY (s.key) IS NOT TRUE
+          AND lower(translate(k->>0, '_-. ', '')) NOT IN (SELECT lower(translate(unnest(s.key), '_-. ', ''))) HAVING count(*) > 0
+       UNION ALL
+       SELECT format('the records no longer have a field for column %s, which keeps its old values; rename or drop it as in the source, or set partial_updates',
+                     string_agg(quote_ident(a.attname), ', ' ORDER BY a.attnum))
+         FROM pg_attribute a WHERE a.attrelid = s.table_id AND c.state->'stale_columns' ? a.attname HAVING count(*) > 0
+       ) w(message);
+
 -- step: the view of connectors
 CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___connectors AS
 SELECT c.name, c.kind, a.table_name AS "table", c.topic,
        CASE WHEN c.is_paused THEN 'paused' WHEN e.error IS NOT NULL THEN 'failed' WHEN c.is_removed THEN 'removing'
-            WHEN c.snapshot_position IS NOT NULL THEN 'snapshot' ELSE 'running' END AS state,
+            WHEN c.snapshot_position IS NOT NULL THEN 'snapshot' WHEN c.resync_position IS NOT NULL THEN 'resync' ELSE 'running' END AS state,
        coalesce(unread.records, (SELECT count(*) FROM (SELECT FROM __SCHEMA__.__PREFIX___kafka_change s WHERE s.connector_id = c.id LIMIT 1000000) s)) AS backlog,
        (SELECT greatest(now() - oldest, '0')
           FROM coalesce(unread.oldest, (SELECT s.changed_at FROM __SCHEMA__.__PREFIX___kafka_change s WHERE s.connector_id = c.id ORDER BY s.id LIMIT 1)) oldest
@@ -62,7 +120,15 @@ SELECT c.name, c.kind, a.table_name AS "table", c.topic,
              WHERE p.relkind = 'r' AND p.reltuples >= 0 AND p.oid = ANY (ARRAY(
                    WITH RECURSIVE tree(id) AS (SELECT a.table_id UNION ALL SELECT i.inhrelid FROM tree JOIN pg_inherits i ON i.inhparent = tree.id) TABLE tree))
             HAVING count(*) > 0) END AS snapshot_estimate,
-       e.error, c.warning, a.role_id::regrole::text AS role, c.options, c.created_at
+       e.error, nullif(concat_ws('; ',
+           (SELECT string_agg(d.value, '; ' ORDER BY d.key) FROM jsonb_each_text(c.differences) d),
+           CASE WHEN c.differences - 'assumption' <> '{}' THEN coalesce((
+                SELECT format('to repair the copy, call __PREFIX___resync(%L)', CASE WHEN c.differences - 'assumption' - 'expired' = '{}' THEN min(s.name) ELSE c.name END)
+                  FROM __SCHEMA__.__PREFIX___kafka_connector s WHERE s.kind = 'capture' AND s.topic = c.topic HAVING count(*) = 1 AND bool_and(s.state->'table'->'key' <> '[]')),
+                'check the copy, and call __PREFIX___resume_connector to dismiss this warning') END,
+           c.warning,
+           CASE WHEN c.kind = 'sink' THEN (SELECT string_agg(w.message, '; ') FROM __SCHEMA__.__PREFIX___kafka_sink_warning w WHERE w.id = c.id) END), '') AS warning,
+       a.role_id::regrole::text AS role, c.options, c.created_at, c.resync
   FROM __SCHEMA__.__PREFIX___kafka_connector c
   JOIN __SCHEMA__.__PREFIX___kafka_connector_access a ON a.id = c.id
   LEFT JOIN __SCHEMA__.__PREFIX___topic t ON t.topic_name = c.topic AND t.kafka_deleted_at IS NULL
@@ -101,7 +167,7 @@ DECLARE
 BEGIN
     FOR gateway IN SELECT a.grantee FROM pg_class c, aclexplode(c.relacl) a
                     WHERE c.oid = '__SCHEMA__.__PREFIX___kafka_cluster'::regclass AND a.privilege_type = 'UPDATE' AND a.grantee NOT IN (0, c.relowner) LOOP
-        EXECUTE format('GRANT SELECT ON __SCHEMA__.__PREFIX___kafka_connector_access, __SCHEMA__.__PREFIX___kafka_capture_function, __SCHEMA__.__PREFIX___connectors TO %s', gateway);
+        EXECUTE format('GRANT SELECT ON __SCHEMA__.__PREFIX___kafka_connector_access, __SCHEMA__.__PREFIX___kafka_capture_function, __SCHEMA__.__PREFIX___kafka_sink_table, __SCHEMA__.__PREFIX___connectors TO %s', gateway);
     END LOOP;
 END
 $$;

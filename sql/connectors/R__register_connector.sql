@@ -128,7 +128,7 @@ BEGIN
         PERFORM __SCHEMA__.__PREFIX___kafka_authorize_connector(stored);
         UPDATE __SCHEMA__.__PREFIX___kafka_connector c
            SET table_id = CASE $1 WHEN 'capture' THEN relation END, table_schema = target.nspname, table_name = target.relname, options = $5,
-               version = DEFAULT, is_removed = false, error = NULL, warning = NULL
+               version = DEFAULT, is_removed = false, error = NULL, warning = NULL, state = c.state - 'key_meaning', differences = c.differences - 'assumption'
          WHERE c.id = stored.id RETURNING c.* INTO stored;
         IF to_regprocedure(format('%I.__PREFIX___run_%s(jsonb)', __SCHEMA__.__PREFIX___kafka_connector_schema(), stored.id)) IS NOT NULL THEN
             EXECUTE format('DROP FUNCTION %I.__PREFIX___run_%s(jsonb)', __SCHEMA__.__PREFIX___kafka_connector_schema(), stored.id);
@@ -142,6 +142,39 @@ BEGIN
     END IF;
     PERFORM __SCHEMA__.__PREFIX___kafka_reject_cycle(stored.id);
     RETURN stored;
+END
+$$;
+
+-- step: the topic of a capture
+-- Returns whether it has had records. A new topic for a table with a key is compacted after the usual retention.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_prepare_capture_topic(topic text, partitions int, has_key boolean)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    defaults  CONSTANT jsonb := __SCHEMA__.__PREFIX___kafka_topic_defaults();
+    retention CONSTANT bigint := coalesce(defaults->>'retention.ms',
+        (SELECT c.configs->>'retention.ms' FROM __SCHEMA__.__PREFIX___kafka_config c WHERE c.resource_type = 'topic-static'), '{DEFAULT_RETENTION_MS}');
+    target    __SCHEMA__.__PREFIX___topic;
+    is_used   boolean;
+BEGIN
+    PERFORM __SCHEMA__.__PREFIX___create_topic(topic, partitions, '{"pgqueue.partitioner": "murmur2"}'::jsonb || CASE
+        WHEN has_key AND retention >= 0 THEN jsonb_build_object('cleanup.policy', 'compact', 'min.compaction.lag.ms', retention) ELSE '{}' END);
+    SELECT * INTO target FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = topic;
+    is_used := EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_log_bounds b WHERE b.topic_id = target.id AND b.next_seq > 1)
+        OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c WHERE c.topic_id = target.id);
+    IF target.kafka_config->>'pgqueue.partitioner' IS NOT NULL THEN
+        RETURN is_used;
+    END IF;
+    -- Debezium's partitioner applies to an unused topic. Otherwise the stored keys show which one their producers use.
+    IF NOT is_used OR (
+            SELECT count(*) FILTER (WHERE __SCHEMA__.__PREFIX___kafka_choose_partition(m.routing_key, 'murmur2', target.partition_count, NULL) = p)
+                 > count(*) FILTER (WHERE __SCHEMA__.__PREFIX___kafka_choose_partition(m.routing_key, 'crc32', target.partition_count, NULL) = p)
+              FROM generate_series(0, least(target.partition_count, 10) - 1) p, LATERAL (
+                   SELECT m.routing_key, m.kafka_flags FROM __SCHEMA__.__PREFIX___message m WHERE m.topic_id = target.id AND m.partition_id = p ORDER BY m.enqueue_seq DESC LIMIT 20) m
+             WHERE coalesce(m.kafka_flags, 0) & {FLAG_NULL_KEY|FLAG_BINARY_KEY|FLAG_BATCH} = 0) THEN
+        UPDATE __SCHEMA__.__PREFIX___topic t SET kafka_config = t.kafka_config || '{"pgqueue.partitioner": "murmur2"}' WHERE t.id = target.id;
+    END IF;
+    RETURN is_used;
 END
 $$;
 
@@ -160,9 +193,12 @@ DECLARE
     layout jsonb;
     denial text;
     orphan bigint;
+    is_reused boolean;
 BEGIN
     PERFORM __SCHEMA__.__PREFIX___kafka_open_connector_schema(creator, relation IS NOT NULL);
     IF relation IS NULL THEN
+        -- The triggers of a new capture exist now.
+        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET state = c.state || jsonb_build_object('table', __SCHEMA__.__PREFIX___kafka_table_state(c.id)) WHERE c.state->'table' = 'null';
         RETURN;
     END IF;
     SELECT CASE WHEN NOT pg_has_role(creator, t.relowner, 'USAGE') THEN 'it does not own the table'
@@ -180,9 +216,18 @@ BEGIN
         EXECUTE format('DROP FUNCTION IF EXISTS %1$I.__PREFIX___stage_%2$s, %1$I.__PREFIX___trigger_%2$s, %1$I.__PREFIX___lastval_%2$s, %1$I.__PREFIX___run_%2$s CASCADE',
             __SCHEMA__.__PREFIX___kafka_connector_schema(), orphan);
     END LOOP;
-    PERFORM __SCHEMA__.__PREFIX___create_topic(topic, (options->>'partitions')::int, '{"pgqueue.partitioner": "murmur2"}');
-    connector := __SCHEMA__.__PREFIX___kafka_store_connector('capture', name, relation, topic, options - 'partitions');
     layout := __SCHEMA__.__PREFIX___kafka_layout_of_table(relation);
+    is_reused := __SCHEMA__.__PREFIX___kafka_prepare_capture_topic(topic, (options->>'partitions')::int, layout->'key' <> '[]')
+        AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.kind = 'capture' AND c.topic = $4);
+    connector := __SCHEMA__.__PREFIX___kafka_store_connector('capture', name, relation, topic, options - 'partitions');
+    IF connector.created_at = now() THEN
+        UPDATE __SCHEMA__.__PREFIX___kafka_connector c
+           SET state = jsonb_build_object('table', NULL, 'start', (
+                   SELECT sum(b.log_start_seq - 1) FROM __SCHEMA__.__PREFIX___topic t JOIN __SCHEMA__.__PREFIX___kafka_log_bounds b ON b.topic_id = t.id WHERE t.topic_name = $4)),
+               differences = CASE WHEN is_reused AND layout->'key' <> '[]' AND $5->'snapshot' = 'true'
+                   THEN '{"topic": "the topic had records before the snapshot, which publishes no deletes"}' ELSE c.differences END
+         WHERE c.id = connector.id;
+    END IF;
     IF layout->'key' = '[]' AND (SELECT (__SCHEMA__.__PREFIX___kafka_topic_defaults() || t.kafka_config)->>'cleanup.policy' LIKE '%compact%' FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = topic) THEN
         RAISE EXCEPTION 'topic "%" is compacted, but table % has no primary key', topic, relation USING ERRCODE = 'invalid_parameter_value';
     END IF;
@@ -208,6 +253,53 @@ $$;
 
 REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___register_capture FROM PUBLIC;
 
+-- step: checking the table of a sink
+-- An existing sink continues with a warning.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_check_sink_table(connector __SCHEMA__.__PREFIX___kafka_connector, relation regclass)
+RETURNS void
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    problem text;
+BEGIN
+    SELECT CASE WHEN k.indisexclusion THEN 'its primary key is WITHOUT OVERLAPS'
+                WHEN EXISTS (SELECT FROM pg_index i WHERE i.indrelid = relation AND i.indisunique AND NOT i.indimmediate AND i.indkey = k.indkey)
+                    THEN 'a deferrable unique constraint has the columns of its primary key'
+                WHEN EXISTS (SELECT FROM pg_rewrite r WHERE r.ev_class = relation AND r.ev_type IN ('2', '3') AND r.ev_enabled <> 'D')
+                    THEN 'it has an INSERT or UPDATE rule' END
+      INTO problem FROM pg_index k WHERE k.indrelid = relation AND k.indisprimary;
+    IF problem IS NOT NULL THEN
+        RAISE EXCEPTION 'a sink cannot upsert into table %, because %', relation, problem USING ERRCODE = 'feature_not_supported';
+    END IF;
+    SELECT min(k.description) INTO problem FROM __SCHEMA__.__PREFIX___kafka_sink_constraint k WHERE k.id = connector.id AND k.can_lose_rows AND connector.topic_id IS NULL;
+    IF problem IS NOT NULL THEN
+        RAISE EXCEPTION 'a sink into table % can lose rows through the action of %', relation, problem USING ERRCODE = 'feature_not_supported',
+            DETAIL = 'Partitions and sinks advance independently, and a changed key is deleted and inserted.',
+            HINT = 'Drop the constraint, or remove its CASCADE, SET NULL or SET DEFAULT action.';
+    END IF;
+    IF connector.options->'partial_updates' IS DISTINCT FROM 'true' AND (SELECT s.key IS NOT NULL FROM __SCHEMA__.__PREFIX___kafka_sink_table s WHERE s.id = connector.id) THEN
+        RAISE NOTICE 'an update resets each column that its record omits%', CASE WHEN connector.options ? 'partial_updates' THEN '' ELSE ', if earlier records have filled it' END
+            USING HINT = 'Pass partial_updates => true to keep such values.';
+    END IF;
+END
+$$;
+
+-- step: the state of a new sink
+-- A capture's start is the sum of the log start offsets when its topic last had every row.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_start_sink(connector bigint, source __SCHEMA__.__PREFIX___topic)
+RETURNS void
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    start    CONSTANT bigint := (SELECT sum(b.log_start_seq - 1) FROM __SCHEMA__.__PREFIX___kafka_log_bounds b WHERE b.topic_id = source.id);
+    complete CONSTANT bigint := (SELECT min(coalesce((c.state->'start')::bigint, 0)) FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.kind = 'capture' AND c.topic = source.topic_name);
+BEGIN
+    UPDATE __SCHEMA__.__PREFIX___kafka_connector c
+       SET state = jsonb_build_object('start', start, 'partitions', source.partition_count),
+           differences = CASE WHEN start > coalesce(complete, (SELECT 0 FROM __SCHEMA__.__PREFIX___kafka_sink_table s WHERE s.id = connector AND s.key IS NOT NULL))
+               THEN '{"expired": "the earliest records of the topic had been deleted when the sink was created, so rows can be missing"}' ELSE c.differences END
+     WHERE c.id = connector;
+END
+$$;
+
 -- step: registering a sink
 -- A role needs EXECUTE on this function to call sink. Without a table, it closes the schema again.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___register_sink(creator name, relation regclass DEFAULT NULL, name text DEFAULT NULL, topic text DEFAULT NULL, options jsonb DEFAULT NULL)
@@ -219,6 +311,7 @@ AS $$
 DECLARE
     source    __SCHEMA__.__PREFIX___topic;
     connector __SCHEMA__.__PREFIX___kafka_connector;
+    problem   text;
 BEGIN
     PERFORM __SCHEMA__.__PREFIX___kafka_open_connector_schema(creator, relation IS NOT NULL);
     IF relation IS NULL THEN
@@ -236,12 +329,19 @@ BEGIN
     ELSIF options ? 'dead_letter_topic' THEN
         PERFORM __SCHEMA__.__PREFIX___create_topic(options->>'dead_letter_topic');
     END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_sink_table(connector, relation);
+    IF connector.topic_id IS NULL THEN
+        PERFORM __SCHEMA__.__PREFIX___kafka_start_sink(connector.id, source);
+    END IF;
     INSERT INTO __SCHEMA__.__PREFIX___consumer_offset (consumer_group, topic_id, partition_id, offset_value)
     SELECT connector.name, source.id, b.partition_id, b.log_start_seq - 1 FROM __SCHEMA__.__PREFIX___kafka_log_bounds b WHERE b.topic_id = source.id ON CONFLICT DO NOTHING;
     -- A manual registration (storage.md D10): aggressive retention waits for it, and nothing advances its offsets.
     INSERT INTO __SCHEMA__.__PREFIX___consumer_registration (consumer_group, topic_id, kafka_heartbeat_at) VALUES (connector.name, source.id, now() + interval '1 microsecond')
     ON CONFLICT (consumer_group, topic_id) DO UPDATE SET last_heartbeat_at = now(), kafka_heartbeat_at = excluded.kafka_heartbeat_at;
     UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET topic_id = source.id, partition_count = source.partition_count WHERE c.id = connector.id;
+    FOR problem IN SELECT c.warning FROM __SCHEMA__.__PREFIX___connectors c WHERE c.name = connector.name AND c.warning IS NOT NULL LOOP
+        RAISE WARNING '%', problem;
+    END LOOP;
     RETURN connector;
 END
 $$;

@@ -21,7 +21,7 @@ $$;
 -- step: the next chunk of a snapshot
 -- request has the table's OID and the position. Returns the layout, the next position or NULL after the last chunk, and the rows.
 -- A row that exceeds max_row_bytes is cut off and preceded by an exclamation mark. Without statistics, the planner would sort the
--- rest of the table for each chunk.
+-- rest of the table for each chunk. connector is NULL for the table of a sink.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_read_chunk(connector bigint, request jsonb)
 RETURNS text[]
 LANGUAGE plpgsql VOLATILE
@@ -51,7 +51,8 @@ DECLARE
     rows     text[] := '{}';
 BEGIN
     SELECT CASE c.relkind WHEN 'p' THEN '' ELSE 'ONLY ' END || c.oid::regclass INTO source FROM pg_class c
-      JOIN pg_trigger t ON t.tgrelid = c.oid AND t.tgname = format('0___PREFIX___capture_%s_insert', connector) WHERE c.oid = (request->>'table')::oid;
+     WHERE c.oid = (request->>'table')::oid AND (connector IS NULL
+           OR EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = c.oid AND t.tgname = format('0___PREFIX___capture_%s_insert', connector)));
     IF NOT FOUND THEN
         RAISE EXCEPTION 'the table or its capture trigger does not exist' USING ERRCODE = 'undefined_table';
     END IF;
@@ -100,10 +101,66 @@ BEGIN
 END
 $$;
 
+-- step: the select list that converts a row of a request
+-- r.value is an array of texts. Values are cast without a length, because a cast truncates and an assignment rejects.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_row_casts(target regclass, columns jsonb)
+RETURNS text
+LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN (
+        SELECT string_agg(format('(r.value->>%s)::%s AS %I', c.number - 1,
+                   CASE b.type WHEN 'money' THEN 'numeric::money' WHEN 'timestamp without time zone' THEN 'timestamptz::timestamp' ELSE b.type END, c.name), ', ' ORDER BY c.number)
+          FROM jsonb_array_elements_text(columns) WITH ORDINALITY c(name, number)
+          LEFT JOIN pg_attribute a ON a.attrelid = target AND a.attname = c.name::name,
+               LATERAL (SELECT regexp_replace(regexp_replace(coalesce(__SCHEMA__.__PREFIX___kafka_base_type(a.atttypid, -1), 'text'),
+                           '^(character varying|character)\(\d+\)', 'text'), '^(bit varying|bit)\(\d+\)', 'varbit') AS type) b);
+END
+$$;
+
+-- step: comparing rows with a table
+-- request is that of kafka_write_rows. Returns missing, changed or NULL for each of its rows.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_compare_rows(target regclass, request jsonb)
+RETURNS text[]
+LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+SET row_security = off
+SET jit = off
+SET lock_timeout = '200ms'
+SET DateStyle = 'ISO, YMD'
+SET TimeZone = 'UTC'
+SET extra_float_digits = 3
+SET array_nulls = on
+AS $$
+DECLARE
+    matches  CONSTANT text := (SELECT string_agg(format('t.%1$I = v.%1$I', k), ' AND ') FROM jsonb_array_elements_text(request->'key') k);
+    step     jsonb;
+    differs  text;
+    outcomes text[];
+    result   text[] := '{}';
+BEGIN
+    -- The comparisons must be those of the index, as in kafka_read_chunk.
+    PERFORM set_config('search_path', concat_ws(', ', 'pg_catalog', string_agg(DISTINCT o.opcnamespace::regnamespace::text, ', '), 'pg_temp'), true)
+       FROM pg_index i JOIN pg_opclass o ON o.oid = ANY (i.indclass::oid[]) WHERE i.indrelid = target AND i.indisprimary;
+    FOR step IN SELECT jsonb_array_elements(request->'steps') LOOP
+        -- Not every type has an equality operator.
+        SELECT format('textin(record_out(ROW(%s))) <> textin(record_out(ROW(%s)))', string_agg(format('t.%I', a.attname), ', '),
+                   string_agg(format('v.%I::%s', a.attname, __SCHEMA__.__PREFIX___kafka_base_type(a.atttypid, a.atttypmod)), ', '))
+          INTO differs FROM pg_attribute a WHERE a.attrelid = target AND step->'updates' ? a.attname AND step->'columns' ? a.attname;
+        EXECUTE format('SELECT ARRAY(SELECT (SELECT CASE WHEN count(*) = 0 THEN ''missing'' WHEN bool_or(%s) THEN ''changed'' END FROM %s t WHERE %s) '
+                       'FROM jsonb_array_elements($1) WITH ORDINALITY r, LATERAL (SELECT %s) v ORDER BY r.ordinality)',
+                       differs, target, matches, __SCHEMA__.__PREFIX___kafka_row_casts(target, step->'columns'))
+           INTO outcomes USING step->'rows';
+        result := result || outcomes;
+    END LOOP;
+    RETURN result;
+END
+$$;
+
 -- step: writing a batch of a sink
 -- Each step of request has an action, the columns that its rows have, the columns to update, and the rows as arrays of texts. The
--- table's triggers run with the search_path of the sink's creator. Values are cast without a length, because a cast truncates and
--- an assignment rejects.
+-- table's triggers run with the search_path of the sink's creator.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_write_rows(target regclass, request jsonb)
 RETURNS void
 LANGUAGE plpgsql VOLATILE
@@ -113,8 +170,8 @@ SET array_nulls = on
 AS $$
 DECLARE
     step    jsonb;
-    columns record;
     source  text;
+    inserts text;
     key     CONSTANT text[] := ARRAY(SELECT quote_ident(k) FROM jsonb_array_elements_text(request->'key') k);
     matches CONSTANT text := (SELECT string_agg(format('t.%1$s = v.%1$s', k), ' AND ') FROM unnest(key) k);
     updates text;
@@ -133,23 +190,21 @@ BEGIN
     -- Outlasts this function, for the deferred triggers.
     PERFORM set_config('lock_timeout', max_wait_ms::text, true);
     FOR step IN SELECT jsonb_array_elements(request->'steps') LOOP
-        SELECT string_agg(quote_ident(c.name), ', ' ORDER BY c.number) AS names,
-               string_agg(format('(r.value->>%s)::%s AS %I', c.number - 1,
-                   CASE b.type WHEN 'money' THEN 'numeric::money' WHEN 'timestamp without time zone' THEN 'timestamptz::timestamp' ELSE b.type END, c.name), ', ' ORDER BY c.number) AS casts
-          INTO columns
-          FROM jsonb_array_elements_text(step->'columns') WITH ORDINALITY c(name, number)
-          LEFT JOIN pg_attribute a ON a.attrelid = target AND a.attname = c.name::name,
-               LATERAL (SELECT regexp_replace(regexp_replace(coalesce(__SCHEMA__.__PREFIX___kafka_base_type(a.atttypid, -1), 'text'),
-                           '^(character varying|character)\(\d+\)', 'text'), '^(bit varying|bit)\(\d+\)', 'varbit') AS type) b;
-        source := format('(SELECT %s FROM jsonb_array_elements($1) r) v', columns.casts);
-        updates := (SELECT string_agg(format('%1$I = %2$s.%1$I', u, CASE step->>'action' WHEN 'update' THEN 'v' ELSE 'excluded' END), ', ')
+        source := format('(SELECT %s FROM jsonb_array_elements($1) r) v', __SCHEMA__.__PREFIX___kafka_row_casts(target, step->'columns'));
+        inserts := format('INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT v.* FROM %s', target,
+            (SELECT string_agg(quote_ident(c.name), ', ' ORDER BY c.number) FROM jsonb_array_elements_text(step->'columns') WITH ORDINALITY c(name, number)), source);
+        updates := (SELECT string_agg(format(CASE WHEN step->>'action' <> 'update' THEN '%1$I = excluded.%1$I'
+                                                  WHEN step->'columns' ? u THEN '%1$I = v.%1$I' ELSE '%I = DEFAULT' END, u), ', ')
                       FROM jsonb_array_elements_text(step->'updates') u);
+        IF step->>'action' = 'update' AND updates IS NOT NULL THEN
+            EXECUTE format('UPDATE %s t SET %s FROM %s WHERE %s', target, updates, source, matches) USING step->'rows';
+        END IF;
         EXECUTE CASE step->>'action'
             WHEN 'delete' THEN format('DELETE FROM %s t USING %s WHERE %s', target, source, matches)
-            WHEN 'update' THEN format('UPDATE %s t SET %s FROM %s WHERE %s', target, updates, source, matches)
-            ELSE format('INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT v.* FROM %s %s', target, columns.names, source,
-                     CASE WHEN matches IS NOT NULL THEN
-                         format('ON CONFLICT (%s) DO %s', array_to_string(key, ', '), coalesce('UPDATE SET ' || updates, 'NOTHING')) END)
+            -- These rows lack a required column, so the table rejects those that it does not have.
+            WHEN 'update' THEN format('%s WHERE NOT EXISTS (SELECT FROM %s t WHERE %s)', inserts, target, matches)
+            ELSE concat(inserts, CASE WHEN matches IS NOT NULL THEN
+                     format(' ON CONFLICT (%s) DO %s', array_to_string(key, ', '), coalesce('UPDATE SET ' || updates, 'NOTHING')) END)
             END USING step->'rows';
     END LOOP;
 EXCEPTION WHEN insufficient_privilege THEN
@@ -174,8 +229,14 @@ BEGIN
     -- Grants do not survive every restore. A deeper stack belongs to a trigger that another sink has fired.
     ELSIF NOT has_table_privilege(session_user, '__SCHEMA__.__PREFIX___kafka_connector'::regclass, 'UPDATE') OR cardinality(string_to_array(stack, E'\n')) > 4 THEN
         RAISE EXCEPTION 'only a gateway can run a connector' USING ERRCODE = 'insufficient_privilege';
+    ELSIF request ? 'compare' THEN
+        RETURN __SCHEMA__.__PREFIX___kafka_compare_rows(coalesce(target::regclass, (request->>'table')::oid), request->'compare');
+    ELSIF target IS NOT NULL AND request ? 'position' THEN
+        RETURN __SCHEMA__.__PREFIX___kafka_read_chunk(NULL, request || jsonb_build_object('table', target::regclass::oid));
     ELSIF target IS NOT NULL THEN
         PERFORM __SCHEMA__.__PREFIX___kafka_write_rows(target::regclass, request);
+    ELSIF request ? 'partition' THEN
+        RETURN ARRAY[__SCHEMA__.__PREFIX___kafka_partition_differs(connector, (request->>'partition')::oid, (request->'is_new')::boolean)::text];
     ELSIF request ? 'outdated_table' THEN
         PERFORM __SCHEMA__.__PREFIX___kafka_replace_capture_triggers(connector, (request->>'outdated_table')::oid);
     ELSE

@@ -180,7 +180,7 @@ $$;
 
 -- step: nulls that have been told for long enough
 -- Of at most 5,000 keys, which is more than a topic has partitions: the last record of a log stays, since readers wait for
--- the end. Returns how many.
+-- the end. Returns how many. A sink that missed a tombstone would keep its row, so unread ones are retained.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_delete_tombstones(topic bigint, before timestamptz)
 RETURNS bigint
 LANGUAGE plpgsql VOLATILE
@@ -191,11 +191,19 @@ AS $$
 DECLARE
     old     record;
     deleted bigint := 0;
+    unread  jsonb;
 BEGIN
+    IF has_table_privilege('__SCHEMA__.__PREFIX___kafka_connector'::regclass, 'SELECT') THEN
+        SELECT jsonb_object_agg(s.partition_id, s.seq) INTO unread
+          FROM (SELECT o.partition_id, min(o.offset_value) + 1 AS seq
+                  FROM __SCHEMA__.__PREFIX___kafka_connector c JOIN __SCHEMA__.__PREFIX___consumer_offset o ON o.consumer_group = c.name AND o.topic_id = $1
+                 WHERE c.topic_id = $1 GROUP BY o.partition_id) s;
+    END IF;
     FOR old IN
         SELECT k.partition_id, array_agg(k.key_hash) AS hashes, array_agg(k.enqueue_seq) AS seqs, array_agg(k.enqueued_at) AS enqueued
           FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_compacted_key k
-                 WHERE k.topic_id = topic AND k.tombstone_at < before ORDER BY k.tombstone_at LIMIT 5000) k
+                 WHERE k.topic_id = topic AND k.tombstone_at < before AND k.enqueue_seq >= (unread->k.partition_id::text)::bigint IS NOT TRUE
+                 ORDER BY k.tombstone_at LIMIT 5000) k
          WHERE EXISTS (SELECT FROM __SCHEMA__.__PREFIX___message later
                         WHERE later.topic_id = topic AND later.partition_id = k.partition_id
                           AND later.enqueue_seq > k.enqueue_seq AND later.priority >= 0)

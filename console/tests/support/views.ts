@@ -47,7 +47,7 @@ const VIEWS: View[] = [
     params: { group: "mailers", topic: "emails" },
     dialogs: ["Redrive", "Pause", "Edit settings"],
   },
-  { name: "connectors", page: "connectors", dialogs: ["Pause", "Remove"] },
+  { name: "connectors", page: "connectors", dialogs: ["Resync", "Pause", "Remove"] },
   { name: "schemas", page: "schemas" },
   { name: "schema", page: "schema", params: { name: "invoices-value" } },
   { name: "schema diff", page: "schema", params: { name: "invoices-value", version: "2", compare: "1" } },

@@ -17,6 +17,20 @@ pub(crate) fn unscaled(text: &str, scale: i32) -> Option<Vec<u8>> {
     Some((number / BigInt::from(10).pow(scale.min(0).unsigned_abs())).to_signed_bytes_be())
 }
 
+/// A number such as `-1.5E7`, multiplied by `10^shift` and rounded down, and whether that is exact.
+pub(crate) fn shifted(number: &str, shift: i32) -> Option<(i128, bool)> {
+    let (mantissa, exponent) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
+    let mantissa = if mantissa.contains('.') { mantissa.trim_end_matches('0') } else { mantissa };
+    let power = exponent.parse::<i32>().ok()?.checked_add(shift)?.checked_sub(scale_of(mantissa))?;
+    let (digits, factor) =
+        (mantissa.replacen('.', "", 1).parse::<i128>().ok()?, 10_i128.checked_pow(power.unsigned_abs())?);
+    Some(if power < 0 {
+        (digits.div_euclid(factor), digits % factor == 0)
+    } else {
+        (digits.checked_mul(factor)?, true)
+    })
+}
+
 pub(crate) fn format(unscaled: &[u8], scale: i32) -> Option<String> {
     if !(1..=MAX_BYTES).contains(&unscaled.len()) || scale.unsigned_abs() as usize > MAX_BYTES {
         return None;

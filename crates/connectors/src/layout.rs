@@ -99,6 +99,18 @@ impl Layout {
     }
 }
 
+impl Kind {
+    pub(crate) fn is_number(self) -> bool {
+        use Kind::{Decimal, Float32, Float64, Int16, Int32, Int64, Money, Numeric};
+        matches!(self, Int16 | Int32 | Int64 | Float32 | Float64 | Decimal { .. } | Numeric | Money)
+    }
+
+    pub(crate) fn is_temporal(self) -> bool {
+        use Kind::{Date, Interval, Time, TimeTz, Timestamp, TimestampTz};
+        matches!(self, Date | Time { .. } | TimeTz | Timestamp { .. } | TimestampTz | Interval)
+    }
+}
+
 impl From<Kind> for Type {
     fn from(kind: Kind) -> Self {
         Self { kind, is_array: false }

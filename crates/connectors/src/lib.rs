@@ -5,8 +5,10 @@
 
 mod capture;
 mod decimal;
+mod differences;
 mod layout;
 mod literal;
+mod record;
 mod sink;
 mod temporal;
 mod workers;

@@ -4,7 +4,7 @@
 
 use crate::layout::MICROS;
 
-const DAY: i64 = 86_400 * MICROS;
+pub(crate) const DAY: i64 = 86_400 * MICROS;
 /// Debezium's month of 365.25 / 12 days.
 const MONTH: i64 = DAY * 1461 / 48;
 /// From 0000-03-01 to 1970-01-01.
@@ -156,11 +156,16 @@ pub(crate) fn zoned_timestamp(text: &str) -> Option<String> {
     Some(format!("{sign}{:04}-{month:02}-{day:02}T{}Z", year.abs(), format_time(parse_time(time)?)))
 }
 
-/// The reverse, for the years that PostgreSQL writes differently.
+/// The reverse, for the years that PostgreSQL writes differently. Debezium writes infinity as the years of pgjdbc's limits.
 pub(crate) fn from_zoned_timestamp(text: &str) -> Option<String> {
     let (year, rest) = text.split_at(text.get(1..)?.find('-')? + 1);
     let year = year.parse::<i32>().ok().filter(|year| !(1..=9_999).contains(year))?;
-    Some(if year < 1 { format!("{:04}{rest} BC", 1 - i64::from(year)) } else { format!("{year}{rest}") })
+    Some(match year {
+        5_877_611 | 292_278_994 => "infinity".to_owned(),
+        -5_877_611 | -292_275_055 => "-infinity".to_owned(),
+        ..1 => format!("{:04}{rest} BC", 1 - i64::from(year)),
+        _ => format!("{year}{rest}"),
+    })
 }
 
 /// Java's ISO form of a `timetz`, converted to UTC.

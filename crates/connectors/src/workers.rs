@@ -80,8 +80,10 @@ impl Context {
         loop {
             let started = tokio::time::Instant::now();
             let error = match self.store.connectors.load(id).await {
-                Ok(None) => return,
-                Ok(Some(connector)) => self.run_until_error(connector, failures).await,
+                Ok(Some(connector)) if !connector.is_paused => {
+                    Box::pin(self.run_until_error(connector, failures)).await
+                }
+                Ok(_) => return,
                 Err(error) => error.into(),
             };
             debug!(connector = name, %error, "reloading a connector");
@@ -143,15 +145,5 @@ pub(crate) fn registry_error(error: registry::Error, action: &str) -> ConnectorE
     match error {
         registry::Error::Store(error) => error.into(),
         error => ConnectorError::Failed(format!("{action}: {error}")),
-    }
-}
-
-/// The partition of a key. Debezium uses murmur2, which applies unless the topic names CRC-32.
-pub(crate) fn partitioner(topic: &Topic) -> impl Fn(Option<&[u8]>) -> i32 + Send + use<> {
-    let is_crc32 = topic.configs.get("pgqueue.partitioner").is_some_and(|name| name == "crc32");
-    let count = topic.partition_count;
-    move |key| {
-        let [crc32, murmur2] = key.map_or([0, 0], |key| Topic::key_partitions(key, count));
-        if is_crc32 { crc32 } else { murmur2 }
     }
 }

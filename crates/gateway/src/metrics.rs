@@ -275,7 +275,7 @@ impl Scrape {
     fn connectors(&self, text: &mut Text) -> fmt::Result {
         let connectors = || self.reading.connectors.iter().flatten();
         let states = connectors().flat_map(|of| {
-            ["running", "snapshot", "paused", "failed", "removing"].map(|state| {
+            ["running", "snapshot", "resync", "paused", "failed", "removing"].map(|state| {
                 ([("connector", of.name.as_str()), ("kind", &of.kind), ("state", state)], i32::from(of.state == state))
             })
         });

@@ -49,7 +49,8 @@ pub use config::{
 };
 pub use connectors::{
     Change, ChangeCursor, Changes, Chunk, Connector, ConnectorCommand, ConnectorError, ConnectorStatus, Connectors,
-    OutgoingRecord, Publication, SinkBatch, SinkOffsets, SnapshotProgress, TriggerProblem,
+    KeyChanges, KeyId, KeyStatus, Notes, OutgoingRecord, Publication, RelatedBacklogs, ResyncKey, ResyncPhase,
+    ResyncProgress, SinkBatch, SinkOffsets, SinkTable, SnapshotProgress, TriggerProblem,
 };
 pub use contention::{TableSpace, WriteLimits};
 pub use conversion::Conversion;

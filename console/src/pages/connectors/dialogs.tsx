@@ -10,7 +10,7 @@ interface Props {
   onClose: () => void;
 }
 
-export const DIALOGS = { Pause: PauseDialog, Resume: ResumeDialog, Remove: RemoveDialog };
+export const DIALOGS = { Pause: PauseDialog, Resume: ResumeDialog, Resync: ResyncDialog, Remove: RemoveDialog };
 
 export type Action = keyof typeof DIALOGS;
 
@@ -31,7 +31,7 @@ function PauseDialog({ connector: { name, kind }, onClose }: Props) {
   );
 }
 
-function ResumeDialog({ connector: { name, kind, error }, onClose }: Props) {
+function ResumeDialog({ connector: { name, kind, state, error }, onClose }: Props) {
   const [skipFailed, setSkipFailed] = useState(false);
   const submit = async () => {
     await unwrap(api.POST("/connector/resume", { params: { query: { name } }, body: { skip_failed: skipFailed } }));
@@ -41,11 +41,31 @@ function ResumeDialog({ connector: { name, kind, error }, onClose }: Props) {
   return (
     <FormDialog title={`Resume ${kind}`} submitLabel="Resume" danger={skipFailed} submit={submit} onClose={onClose}>
       <p>
-        <Name>{name}</Name> continues where it stopped, and its warning is cleared.
+        <Name>{name}</Name> continues where it stopped.
+        {state !== "paused" && !skipFailed && " Its warnings about differences are dismissed without a repair."}
       </p>
       {error !== null && (
         <Checkbox label={`Permanently skip the ${failed}`} value={skipFailed} onChange={setSkipFailed} />
       )}
+    </FormDialog>
+  );
+}
+
+function ResyncDialog({ connector: { name, kind }, onClose }: Props) {
+  const [dryRun, setDryRun] = useState(false);
+  const submit = async () => {
+    await unwrap(api.POST("/connector/resync", { params: { query: { name } }, body: { dry_run: dryRun } }));
+    return dryRun ? "Started counting the differences." : "Started the resync.";
+  };
+  return (
+    <FormDialog title={`Resync ${kind}`} submitLabel="Resync" danger={!dryRun} submit={submit} onClose={onClose}>
+      <p>
+        <Name>{name}</Name>{" "}
+        {kind === "capture"
+          ? "publishes the rows in which its topic differs from the table, and deletes the keys that the table lacks."
+          : "writes the rows in which its table differs from the captured table, and deletes all rows that the captured table lacks."}
+      </p>
+      <Checkbox label="Only count the differences" value={dryRun} onChange={setDryRun} />
     </FormDialog>
   );
 }

@@ -7,6 +7,7 @@ export const KIND_NAMES: Record<GroupSummary["kind"], string> = {
   share: "Share",
   sql: "SQL",
   pgqueue: "pgQueue",
+  sink: "Sink",
 };
 
 export function GroupState({ group }: { group: GroupSummary }) {

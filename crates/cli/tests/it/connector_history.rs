@@ -12,7 +12,7 @@ use std::{
 };
 
 use local_postgres::{LocalPostgres, StopMode};
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{Rng, SeedableRng, rngs::StdRng, seq::SliceRandom};
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 use tokio::task::JoinSet;
 
@@ -180,6 +180,116 @@ async fn tables_end_equal_after_a_seeded_history() {
     progress(&restored).await;
     writers.stop().await;
     verify(&restored).await;
+    let replaced = "SELECT count(*)::text FROM queue.connectors WHERE warning LIKE '%replaced%'";
+    assert_eq!(text_of(&restored, replaced).await, "0", "a restore of the whole database keeps the copies equal");
+}
+
+const PARTITIONED: &str = "
+    CREATE SEQUENCE version;
+    CREATE TABLE orders (id int PRIMARY KEY, version bigint NOT NULL DEFAULT nextval('version'), amount numeric(10,2)) PARTITION BY RANGE (id);
+    CREATE TABLE orders_low PARTITION OF orders FOR VALUES FROM (0) TO (10000);
+    CREATE TABLE orders_old PARTITION OF orders FOR VALUES FROM (-100) TO (0);
+    INSERT INTO orders (id, amount) SELECT i, i FROM generate_series(-31, 3000) i;
+    CREATE TABLE orders_copy (id int PRIMARY KEY, version bigint, amount numeric(10,2), extra int);
+    CREATE TABLE late_copy (LIKE orders_copy INCLUDING ALL);
+    CREATE TABLE events (value jsonb);
+    SELECT queue.capture('orders', 'orders', partitions => 3, name => 'capture');
+    SELECT queue.sink('orders', 'orders_copy', name => 'sink');
+    SELECT queue.sink('orders', 'events', value_column => 'value')";
+
+#[derive(Debug, Clone, Copy)]
+enum Event {
+    LateSink,
+    TableRestore,
+    TopicPartition,
+    Sql(&'static str),
+}
+
+const EVENTS: [Event; 7] = [
+    Event::LateSink,
+    Event::TableRestore,
+    Event::TopicPartition,
+    Event::Sql(
+        "LOCK orders; CREATE TABLE orders_high (LIKE orders INCLUDING DEFAULTS); INSERT INTO orders_high SELECT generate_series(10000, 10009); \
+         ALTER TABLE orders ATTACH PARTITION orders_high FOR VALUES FROM (10000) TO (20000)",
+    ),
+    Event::Sql("DROP TABLE orders_old"),
+    Event::Sql("ALTER TABLE orders ADD extra int DEFAULT 1"),
+    Event::Sql("ALTER TABLE orders ALTER amount TYPE numeric(10,2) USING amount + 1"),
+];
+
+/// The application is stopped during the restore.
+async fn restore_table(server: &LocalPostgres, random: &mut StdRng) {
+    let (writers, dump) = (Writers::start(server, random), temporary_path());
+    let arguments =
+        ["--clean", "--table=orders", "--table=orders_low", "--table=orders_old", "--table=orders_high", "--file"];
+    succeed(
+        Command::new(program(server, "pg_dump").await).args(arguments).args([dump.to_str().unwrap(), &server.url()]),
+    );
+    progress(server).await;
+    writers.stop().await;
+    succeed(Command::new(program(server, "psql").await).args(["--file", dump.to_str().unwrap(), &server.url()]));
+    std::fs::remove_file(dump).unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_event_ends_with_equal_tables_or_a_warning_that_resync_clears() {
+    let _place = crate::AT_WORK.acquire().await;
+    let mut random = StdRng::seed_from_u64(std::env::var("CONNECTOR_SEED").map_or(48, |seed| seed.parse().unwrap()));
+    let server = server().await;
+    migrate(&server);
+    let mut running = gateways(&url(&[&server]));
+    run(&server, PARTITIONED).await;
+    wait_on_server(&server, SETTLED).await;
+    let (mut events, mut copies) = (EVENTS, vec!["orders_copy"]);
+    events.shuffle(&mut random);
+    for event in events {
+        if matches!(event, Event::TableRestore) {
+            restore_table(&server, &mut random).await;
+        }
+        let writers = Writers::start(&server, &mut random);
+        match event {
+            Event::TableRestore => {}
+            Event::Sql(sql) => run(&server, sql).await,
+            Event::TopicPartition => {
+                run(&server, "SELECT queue.pause_connector('sink')").await;
+                progress(&server).await;
+                run(&server, "UPDATE queue.metadata_queue_topic SET partition_count = 4").await;
+                wait_on_server(&server, "SELECT count(*) > 0 FROM queue.metadata_queue_message WHERE partition_id = 3")
+                    .await;
+                run(&server, "SELECT queue.resume_connector('sink')").await;
+            }
+            Event::LateSink => {
+                run(&server, r#"SELECT queue.configure_topic('orders', '{"cleanup.policy": "delete", "pgqueue.aggressive_retention": "true"}')"#).await;
+                run(&server, "SELECT queue.metadata_queue_kafka_apply_retention(now() + interval '1 hour')").await;
+                run(&server, r#"SELECT queue.configure_topic('orders', '{"pgqueue.aggressive_retention": "false"}'); SELECT queue.sink('orders', 'late_copy')"#).await;
+                copies.push("late_copy");
+            }
+        }
+        wait_on_server(
+            &server,
+            "SELECT bool_or(warning LIKE '%resync(''capture'')') AND bool_and(error IS NULL) FROM queue.connectors",
+        )
+        .await;
+        run(&server, "SELECT queue.resync('capture')").await;
+        wait_on_server(&server, "SELECT resync->>'phase' <> 'waiting' FROM queue.connectors WHERE name = 'capture'")
+            .await;
+        for gateway in running.iter_mut().filter(|_| random.random_ratio(1, 3)) {
+            gateway.kill();
+            gateway.restart();
+        }
+        wait_on_server(&server, "SELECT bool_and(warning IS NULL) FROM queue.connectors").await;
+        writers.stop().await;
+        wait_on_server(&server, SETTLED).await;
+        for copy in &copies {
+            let rows = |table| format!("SELECT jsonb_strip_nulls(to_jsonb(t)) FROM {table} t");
+            let (source, copy) = (rows("orders"), rows(copy));
+            let differences = format!(
+                "SELECT coalesce(string_agg(d::text, ' '), '') FROM (({source} EXCEPT {copy}) UNION ALL ({copy} EXCEPT {source}) LIMIT 5) d"
+            );
+            assert_eq!(text_of(&server, &differences).await, "", "{event:?} of {events:?}");
+        }
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

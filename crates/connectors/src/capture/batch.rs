@@ -8,10 +8,7 @@ use std::{
 use store::{Change, Chunk, ConnectorError, OutgoingRecord, Publication, Topic};
 
 use super::event::{Encoder, Event};
-use crate::{
-    literal::parse_row,
-    workers::{Result, partitioner},
-};
+use crate::{literal::parse_row, workers::Result};
 
 /// For a topic without `max.message.bytes`.
 const DEFAULT_MAX_RECORD_BYTES: usize = 32 << 20;
@@ -32,6 +29,8 @@ pub(super) struct Converter {
     pub(super) published_keys: Option<HashSet<String>>,
     /// A change up to this ID does not replace a snapshot row, because later writes may have been missed.
     pub(super) last_earlier_change: i64,
+    /// A change has truncated the table.
+    pub(super) is_truncated: bool,
 }
 
 struct Batch<'b> {
@@ -49,12 +48,16 @@ enum Outcome {
     Failed(String),
 }
 
+pub(super) fn now_us() -> i64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).map_or(1, |since| since.as_micros() as i64)
+}
+
 pub(super) fn max_record_bytes(topic: &Topic) -> usize {
     topic.config.max_message_bytes.unwrap_or(DEFAULT_MAX_RECORD_BYTES)
 }
 
 /// The size of a change's text above which it is not read. Binary data takes twice its size as text.
-pub(super) fn max_row_bytes(topic: &Topic) -> i64 {
+pub(crate) fn max_row_bytes(topic: &Topic) -> i64 {
     2 * max_record_bytes(topic).max(DEFAULT_MAX_RECORD_BYTES) as i64
 }
 
@@ -70,7 +73,7 @@ impl Converter {
     ) -> Result<Publication> {
         let mut batch = Batch {
             topic,
-            now_us: SystemTime::now().duration_since(UNIX_EPOCH).map_or(1, |since| since.as_micros() as i64),
+            now_us: now_us(),
             publication: Publication { topic_id: topic.id, ..Publication::default() },
             changed_keys: chunk.as_ref().map(|_| HashSet::new()),
         };
@@ -104,9 +107,7 @@ impl Converter {
 
     fn add(&mut self, batch: &mut Batch<'_>, change: &Change, layout: &str, snapshot: &'static str) -> Result<Outcome> {
         if change.operation == b't' {
-            let warning =
-                "the table was truncated, which publishes no event; the topic and its sinks still have the rows";
-            batch.publication.warning = Some(warning.to_owned());
+            self.is_truncated = true;
             return Ok(Outcome::Published);
         }
         let Some(encoder) = self.encoders.get(layout) else {
@@ -174,8 +175,8 @@ impl Batch<'_> {
                 return Err("the topic is compacted, but the table has no primary key".to_owned());
             }
         }
-        let partition = partitioner(self.topic);
-        let place = |record: OutgoingRecord| OutgoingRecord { partition: partition(record.key.as_deref()), ..record };
+        let partition = |record: &OutgoingRecord| record.key.as_deref().map_or(0, |key| self.topic.partition_of(key));
+        let place = |record: OutgoingRecord| OutgoingRecord { partition: partition(&record), ..record };
         self.publication.records.extend(records.into_iter().map(place));
         Ok(())
     }

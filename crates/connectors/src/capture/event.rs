@@ -3,26 +3,27 @@
 use std::{collections::HashSet, io::Write, sync::Arc};
 
 use registry::{Schema, schema_id::with_id};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use store::{Change, Connector, OutgoingRecord};
+use store::{Change, Chunk, Connector, OutgoingRecord};
 
 use super::{
     cell::{self, Mapping},
     schema,
 };
 use crate::{
-    layout::{ColumnDefault, Kind, Layout, Type, avro_name},
-    literal::Field,
+    layout::{ColumnDefault, Layout, avro_name},
+    literal::{Field, parse_row},
+    record::Record,
 };
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct Options {
     pub(super) format: Format,
-    columns: Option<Vec<String>>,
+    pub(super) columns: Option<Vec<String>>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Format {
     Debezium,
@@ -114,15 +115,6 @@ impl Encoder {
         !self.key.is_empty()
     }
 
-    /// The names and types of the key's columns. Integers of any size give the same JSON.
-    pub(super) fn key_definition(&self) -> Vec<(String, Type)> {
-        let definition = self.key.iter().map(|(position, name)| match self.layout.columns[*position].data_type {
-            Type { kind: Kind::Int16 | Kind::Int32, is_array } => (name.clone(), Type { kind: Kind::Int64, is_array }),
-            data_type => (name.clone(), data_type),
-        });
-        definition.collect()
-    }
-
     /// Of the key and of the value.
     pub(super) fn avro_schemas(&self, topic: &str) -> [String; 2] {
         self.connect_schemas(topic).map(|schema| schema::to_avro(&schema, &mut HashSet::new()).to_string())
@@ -143,6 +135,18 @@ impl Encoder {
         self.key
             .iter()
             .try_fold(String::new(), |text, (position, _)| Some(text + row.get(*position)?.as_deref()? + "\0"))
+    }
+
+    /// A record for each row, without a partition. A key or a value that cannot be encoded is `None`.
+    pub(super) fn records_of_chunk(&self, chunk: &Chunk, has_values: bool) -> Vec<Record> {
+        let record = |change: &Change| {
+            let row = parse_row(change.new_row.as_deref().unwrap_or_default());
+            let key = self.identity(&row).and_then(|_| self.record_key(&row).ok().flatten());
+            let event = Event { change, old: None, new: Some(row), snapshot: "true", now_us: 1 };
+            let encoded = (has_values && !change.is_partial).then(|| self.encode(&event).ok()?.pop()?.value);
+            Record { key, value: encoded.flatten(), ..Record::default() }
+        };
+        chunk.rows.iter().map(record).collect()
     }
 
     /// The records of an event, without their partitions.

@@ -3,7 +3,11 @@
 mod batch;
 mod cell;
 mod event;
+mod inspection;
 mod publisher;
+mod resync;
 mod schema;
+mod summary;
 
-pub(crate) use publisher::run;
+pub(crate) use batch::max_row_bytes;
+pub(crate) use publisher::{records_of_chunk, run};

@@ -4,16 +4,20 @@ use std::{collections::BTreeMap, convert::Infallible, sync::Arc, time::Duration}
 
 use registry::{Registration, name::DEFAULT_CONTEXT};
 use serde_json::json;
-use store::{ChangeCursor, Changes, Chunk, Connector, ConnectorError, Subject, Topic};
+use store::{ChangeCursor, Changes, Chunk, Connector, ConnectorError, ResyncPhase, Subject, Topic};
 use tokio::time::{Instant, sleep};
 use tracing::warn;
 
 use super::{
     batch::{Converter, max_record_bytes, max_row_bytes},
     event::{Encoder, Format, Framing, Options},
+    inspection::State,
+    resync,
 };
 use crate::{
-    layout::{Layout, Type},
+    differences::{InspectionTimer, Resync, add_difference, parse},
+    layout::Layout,
+    record::{Record, Schemas},
     workers::{Context, Result, registry_error},
 };
 
@@ -40,17 +44,19 @@ struct Publisher<'p> {
     snapshot_due: Instant,
     snapshot_error: Option<String>,
     warning: Option<String>,
-    /// Of the latest layout.
-    key_definition: Option<Vec<(String, Type)>>,
+    state: State,
+    inspections: InspectionTimer,
+    /// Of the records that a resync reads.
+    schemas: Schemas,
     active_at: Instant,
 }
 
 pub(crate) async fn run(context: &Context, connector: &mut Connector) -> Result<Infallible> {
-    let options = serde_json::from_value(connector.options.clone());
     let first = context.topic(&connector.topic).await?;
     let mut publisher = Publisher {
         context,
-        options: options.map_err(|error| ConnectorError::Failed(format!("invalid options: {error}")))?,
+        options: parse(&connector.options, "options")?,
+        state: parse(&connector.notes.state, "state")?,
         connector,
         cursor: ChangeCursor::default(),
         converter: Converter::default(),
@@ -58,7 +64,8 @@ pub(crate) async fn run(context: &Context, connector: &mut Connector) -> Result<
         snapshot_due: Instant::now(),
         snapshot_error: None,
         warning: None,
-        key_definition: None,
+        inspections: InspectionTimer::default(),
+        schemas: Schemas::default(),
         active_at: Instant::now(),
     };
     let (mut tracking_due, mut pause) = (Instant::now(), SHORTEST_POLL);
@@ -79,7 +86,7 @@ pub(crate) async fn run(context: &Context, connector: &mut Connector) -> Result<
                 context.store.connectors.append_published().await;
             }
         };
-        pause = tokio::join!(append, publisher.step(topic)).1?;
+        pause = tokio::join!(append, Box::pin(publisher.step(topic))).1?;
         context.report(publisher.connector, publisher.snapshot_error.clone(), &BTreeMap::new()).await?;
         if !pause.is_zero() {
             sleep(pause).await;
@@ -87,14 +94,37 @@ pub(crate) async fn run(context: &Context, connector: &mut Connector) -> Result<
     }
 }
 
+/// The records that the capture would publish for a chunk of its table. JSON replaces Avro, which needs the registry.
+pub(crate) async fn records_of_chunk(context: &Context, capture: &Connector, chunk: Chunk) -> Result<Vec<Record>> {
+    let mut options: Options = parse(&capture.options, "options")?;
+    if options.format != Format::Json {
+        options.format = Format::Debezium;
+    }
+    let (hash, json) = context.store.connectors.resolve_layout(capture, &chunk.layout).await?;
+    let encoder = Encoder::new(Layout::parse(&json)?, &hash, &options, capture);
+    context.convert(move || encoder.records_of_chunk(&chunk, true)).await
+}
+
 impl Publisher<'_> {
     /// Publishes one batch, and returns the time until the next.
     async fn step(&mut self, topic: Arc<Topic>) -> Result<Duration> {
         let (store, started) = (&self.context.store.connectors, Instant::now());
+        if !self.state.follow_topic(self.context, self.connector, &topic).await? {
+            return Ok(LONGEST_REST);
+        }
+        let is_inspected = self.inspect().await?;
+        if let Some(resync) = Resync::of(self.connector)
+            && resync.position.records.is_some_and(|records| records != self.connector.records)
+        {
+            resync.restarted().store(self.connector);
+        }
         let chunk = self.read_chunk(&topic).await?;
+        let is_snapshot = self.connector.snapshot_rows.is_some();
         let mut read = store.read_changes(self.connector, &mut self.cursor, max_row_bytes(&topic)).await?;
-        if read.changes.is_empty() && chunk.is_none() {
+        let can_resync = self.connector.notes.resync_position.is_some() && is_inspected && !is_snapshot;
+        if read.changes.is_empty() && chunk.is_none() && !can_resync {
             self.is_caught_up = true;
+            store.save_notes(self.connector).await?;
             if self.connector.is_removed && store.finish_removal(self.connector).await? {
                 return Err(ConnectorError::Changed);
             }
@@ -105,22 +135,49 @@ impl Publisher<'_> {
         }
         self.prepare_encoders(&mut read).await?;
         self.is_caught_up = read.cut_at.is_none();
-        let chunk = chunk.filter(|_| self.is_caught_up);
+        let mut chunk = chunk.filter(|_| self.is_caught_up);
         if let Some(chunk) = &chunk {
             self.prepare_encoder(&chunk.layout).await?;
         }
         let published_keys = &mut self.converter.published_keys;
         *published_keys = self.connector.snapshot_rows.map(|_| published_keys.take().unwrap_or_default());
         self.converter.last_earlier_change = self.connector.last_change_before_snapshot();
-        let has_more = chunk.is_some() || !self.is_caught_up;
+        let mut has_more = chunk.is_some() || !self.is_caught_up;
+        let resync_chunk = chunk.take_if(|_| !is_snapshot);
         let (mut converter, changes) = (std::mem::take(&mut self.converter), std::mem::take(&mut read.changes));
         let count = changes.len() as u32;
         let is_first = self.connector.snapshot_rows == Some(0);
+        let target = Arc::clone(&topic);
         let job =
-            move || converter.convert(&topic, changes, chunk, is_first).map(|publication| (converter, publication));
+            move || converter.convert(&target, changes, chunk, is_first).map(|publication| (converter, publication));
         let mut publication;
         (self.converter, publication) = self.context.convert(job).await??;
-        publication.warning = publication.warning.or(self.warning.take());
+        if std::mem::take(&mut self.converter.is_truncated)
+            && self.connector.records + publication.records.len() as i64 > 0
+        {
+            add_difference(
+                self.connector,
+                "truncation",
+                "the table was truncated, which publishes no deletes".to_owned(),
+            );
+        }
+        if let Some(mut resync) = Resync::of(self.connector) {
+            let mut step = resync::Step {
+                context: self.context,
+                connector: self.connector,
+                topic: &topic,
+                state: &mut self.state,
+                converter: &mut self.converter,
+                schemas: &mut self.schemas,
+                resync: &mut resync,
+                publication: &mut publication,
+                has_envelopes: self.options.format != Format::Json,
+                last_change_id: read.last_id(),
+            };
+            has_more |= Box::pin(step.run(can_resync && self.is_caught_up, resync_chunk)).await?;
+            resync.store(self.connector);
+        }
+        publication.warning = self.warning.take();
         let connector = &self.connector.name;
         if let Some(warning) = &publication.warning {
             warn!(connector, "{warning}");
@@ -138,19 +195,45 @@ impl Publisher<'_> {
         Ok((started.elapsed() * REST_FACTOR + REST_PER_CHANGE * count).clamp(SHORTEST_POLL, LONGEST_REST))
     }
 
-    /// A snapshot that cannot continue does not delay the changes.
+    /// Returns whether the state is current. A resync relies on it in every step.
+    async fn inspect(&mut self) -> Result<bool> {
+        if self.connector.is_removed || !self.inspections.is_due() && self.connector.notes.resync_position.is_none() {
+            return Ok(false);
+        }
+        let started = Instant::now();
+        let is_current = Box::pin(self.state.inspect(self.context, self.connector, &self.options)).await?;
+        self.inspections.finish(started);
+        Ok(is_current)
+    }
+
+    /// Of the snapshot, or else of a resync. Neither delays the changes if it cannot continue.
     async fn read_chunk(&mut self, topic: &Topic) -> Result<Option<Chunk>> {
         if !self.is_caught_up || Instant::now() < self.snapshot_due {
             return Ok(None);
         }
-        let error = match self.context.store.connectors.read_chunk(self.connector, max_row_bytes(topic)).await {
-            Ok(chunk) => {
+        let (store, max_bytes) = (&self.context.store.connectors, max_row_bytes(topic));
+        let resync = Resync::of(self.connector).filter(|resync| {
+            matches!(resync.progress.phase, ResyncPhase::Comparing | ResyncPhase::Writing)
+                && self.connector.snapshot_rows.is_none()
+        });
+        let chunk = match &resync {
+            Some(resync) => store.read_chunk_at(self.connector, &resync.chunk_position(), max_bytes).await,
+            None => store.read_chunk(self.connector, max_bytes).await,
+        };
+        let error = match (chunk, resync) {
+            (Ok(chunk), _) => {
                 self.snapshot_error = None;
                 return Ok(chunk);
             }
-            Err(ConnectorError::Store(error)) if error.is_contended() => None,
-            Err(error @ ConnectorError::Store(_)) => return Err(error),
-            Err(error) => Some(format!("cannot continue the snapshot: {error}")),
+            (Err(ConnectorError::Store(error)), _) if error.is_contended() => None,
+            (Err(error @ ConnectorError::Store(_)), _) => return Err(error),
+            (Err(error), None) => Some(format!("cannot continue the snapshot: {error}")),
+            (Err(error), Some(mut resync)) => {
+                resync.progress.error = Some(error.to_string());
+                resync.enter(ResyncPhase::CleaningUp, None);
+                resync.store(self.connector);
+                None
+            }
         };
         (self.snapshot_error, self.snapshot_due) = (error, Instant::now() + SNAPSHOT_RETRY);
         Ok(None)
@@ -186,10 +269,7 @@ impl Publisher<'_> {
             self.warning =
                 Some(format!("the table no longer has the chosen columns {columns}; call capture with the new names"));
         }
-        let key = encoder.key_definition();
-        if self.key_definition.replace(key.clone()).is_some_and(|previous| previous != key) {
-            self.warning = Some("the primary key has changed, so earlier records have other keys".to_owned());
-        }
+        self.inspections.expire();
         self.converter.encoders.insert(staged.to_owned(), encoder);
         Ok(())
     }

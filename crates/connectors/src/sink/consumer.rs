@@ -1,76 +1,104 @@
-//! The loop of a sink: fetch, convert and commit, and isolate the records that the table rejects.
+//! The loop of a sink: fetch, convert and write.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeMap, BTreeSet},
     convert::Infallible,
     sync::Arc,
     time::Duration,
 };
 
+use serde_json::json;
 use store::{
-    Backoff, Connector, ConnectorError, Isolation, LogEnd, Offset, OutgoingRecord, PartitionKey, ReadError, ReadLimit,
-    Registration, SinkBatch, SinkOffsets, Topic,
+    Backoff, Connector, ConnectorError, Isolation, LogEnd, Offset, PartitionKey, ReadError, ReadLimit, Registration,
+    SinkOffsets, Topic,
 };
 use tokio::time::{Instant, timeout};
-use tracing::warn;
 
 use super::{
-    document::{Schemas, Unfit},
-    fetch::{Record, unpack},
-    request,
-    row::{Options, RowChange, Table},
+    conflict::Wait,
+    memory::Memory,
+    options::Options,
+    row::{Mapper, RowChange},
+    table::Table,
 };
 use crate::{
-    layout::Layout,
-    workers::{Context, FIRST_RETRY, LONGEST_RETRY, Result, partitioner},
+    differences::{Barrier, InspectionTimer, add_difference, parse},
+    record::{Lookup, Record, Schemas, Unfit, unpack},
+    workers::{Context, FIRST_RETRY, LONGEST_RETRY, Result},
 };
 
 const FETCH_BYTES: usize = 1 << 20;
 /// The partitions that do not fit come first in the next step.
 const STEP_BYTES: usize = 4 << 20;
-const RECORDS_PER_TRANSACTION: usize = 5_000;
+/// A task starts by learning from this many earlier records of each partition.
+const EARLIER_RECORDS: i64 = 100;
 /// An idle sink notices commands and offset resets after this time.
 const IDLE_WAIT: Duration = Duration::from_millis(500);
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(60);
+/// Most conflicts end sooner.
+const UNREPORTED_CONFLICT: Duration = Duration::from_secs(1);
 
 /// A record, or a range of offsets without one.
-struct Item {
-    partition: i32,
-    next_offset: i64,
-    record: Option<Record>,
-    changes: std::result::Result<Vec<RowChange>, Unfit>,
+pub(super) struct Item {
+    pub(super) partition: i32,
+    /// `None` for a record that the sink has already written.
+    pub(super) offset: Option<i64>,
+    pub(super) next_offset: i64,
+    pub(super) record: Option<Record>,
+    pub(super) changes: std::result::Result<Vec<RowChange>, String>,
 }
 
 /// A partition whose next record does not fit.
 struct Stop {
     offset: i64,
     reason: String,
+    is_conflict: bool,
+    since: Instant,
     retry_at: Instant,
     backoff: Backoff,
 }
 
-struct Consumer<'c> {
-    context: &'c Context,
-    sink: &'c mut Connector,
-    options: Options,
+/// The items of a step during their conversion.
+struct Conversion {
+    table: Arc<Table>,
+    memory: Memory,
+    items: Vec<Item>,
+    converted: usize,
+}
+
+pub(super) struct Consumer<'c> {
+    pub(super) context: &'c Context,
+    pub(super) sink: &'c mut Connector,
+    pub(super) options: Options,
+    pub(super) offsets: SinkOffsets,
+    /// The first that some partition has not reached.
+    pub(super) barrier: Option<Barrier>,
+    pub(super) wait: Option<Wait>,
     schemas: Schemas,
-    offsets: SinkOffsets,
+    memory: Memory,
     stops: BTreeMap<i32, Stop>,
+    /// The partitions whose earlier records were read.
+    started: BTreeSet<i32>,
     first_partition: i32,
-    warning: Option<String>,
+    inspections: InspectionTimer,
 }
 
 pub(crate) async fn run(context: &Context, sink: &mut Connector) -> Result<Infallible> {
-    let options = serde_json::from_value(sink.options.clone());
+    let mut memory = Memory::default();
+    memory.state = parse(&sink.notes.state, "state")?;
     let mut consumer = Consumer {
         context,
-        options: options.map_err(|error| ConnectorError::Failed(format!("invalid options: {error}")))?,
+        options: parse(&sink.options, "options")?,
         sink,
-        schemas: Schemas::default(),
         offsets: SinkOffsets::new(),
+        barrier: None,
+        wait: None,
+        schemas: Schemas::default(),
+        memory,
         stops: BTreeMap::new(),
+        started: BTreeSet::new(),
         first_partition: 0,
-        warning: None,
+        inspections: InspectionTimer::default(),
     };
     let (mut subscription, mut heartbeat_due) = (context.store.log.subscribe(), Instant::now());
     loop {
@@ -80,10 +108,12 @@ pub(crate) async fn run(context: &Context, sink: &mut Connector) -> Result<Infal
             context.store.groups.register_consumer(&registration).await?;
             heartbeat_due = Instant::now() + HEARTBEAT_INTERVAL;
         }
-        let keys = Vec::from_iter((0..topic.partition_count).map(|partition| PartitionKey::new(topic.id, partition)));
+        let keys = partition_keys(&topic);
         keys.iter().enumerate().for_each(|(number, key)| subscription.watch(number, Some(*key)));
         subscription.want(1);
-        let is_busy = consumer.step(&topic, &keys).await?;
+        let is_busy = Box::pin(consumer.step(&topic, &keys)).await? | Box::pin(consumer.resync(&topic)).await?;
+        consumer.store_memory();
+        context.store.connectors.save_notes(consumer.sink).await?;
         consumer.report().await?;
         if !is_busy {
             // The timeout is an ordinary outcome.
@@ -92,22 +122,43 @@ pub(crate) async fn run(context: &Context, sink: &mut Connector) -> Result<Infal
     }
 }
 
+pub(super) fn partition_keys(topic: &Topic) -> Vec<PartitionKey> {
+    (0..topic.partition_count).map(|partition| PartitionKey::new(topic.id, partition)).collect()
+}
+
 impl Item {
-    /// The outcome of `next` if it is the tombstone that follows this delete event. Only the event shows the types of the key.
-    fn repeated_by(&self, next: &Record) -> Option<std::result::Result<Vec<RowChange>, Unfit>> {
-        let record =
-            self.record.as_ref().filter(|record| record.partition == next.partition && record.key == next.key)?;
-        match &self.changes {
-            _ if record.value.is_none() || next.value.is_some() => None,
-            Ok(changes) => changes.last().filter(|change| change.is_delete).map(|_| Ok(Vec::new())),
-            Err(Unfit::Needs(lookup)) => Some(Err(Unfit::Needs(lookup.clone()))),
-            Err(Unfit::Invalid(_)) => None,
-        }
+    pub(super) fn row_changes(&self) -> &[RowChange] {
+        self.changes.as_deref().unwrap_or_default()
+    }
+
+    /// Whether `next` is the tombstone that follows this delete event. Only the event has the columns outside the record's key.
+    fn is_repeated_by(&self, next: &Record) -> bool {
+        let is_same_key =
+            |record: &Record| record.partition == next.partition && record.key == next.key && record.value.is_some();
+        next.value.is_none()
+            && self.record.as_ref().is_some_and(is_same_key)
+            && self.row_changes().last().is_some_and(|change| change.is_delete)
     }
 }
 
-fn may_succeed_in_parts(error: &ConnectorError) -> bool {
-    matches!(error, ConnectorError::Row { .. }) || matches!(error, ConnectorError::Store(error) if error.is_contended())
+impl Conversion {
+    /// In the order of the records, because each can teach the meaning of later ones.
+    fn run(&mut self, schemas: &mut Schemas) -> std::result::Result<(), Lookup> {
+        while let Some(item) = self.items.get(self.converted) {
+            let previous = self.items[..self.converted].last();
+            let mut mapper =
+                Mapper { table: &self.table, memory: &mut self.memory, schemas, is_new: item.offset.is_some() };
+            let record =
+                item.record.as_ref().filter(|record| !previous.is_some_and(|previous| previous.is_repeated_by(record)));
+            self.items[self.converted].changes = match record.map(|record| mapper.changes(record)).transpose() {
+                Ok(changes) => Ok(changes.unwrap_or_default()),
+                Err(Unfit::Invalid(reason)) => Err(reason),
+                Err(Unfit::Needs(lookup)) => return Err(lookup),
+            };
+            self.converted += 1;
+        }
+        Ok(())
+    }
 }
 
 impl Consumer<'_> {
@@ -115,244 +166,226 @@ impl Consumer<'_> {
     async fn step(&mut self, topic: &Topic, keys: &[PartitionKey]) -> Result<bool> {
         let store = &self.context.store;
         self.offsets = store.connectors.sink_offsets(self.sink, topic).await?;
+        self.inspect().await?;
+        self.stops.retain(|partition, stop| self.offsets.get(partition) == Some(&stop.offset));
+        let conflicts = self.stops.values().filter(|stop| stop.is_conflict);
+        // Conflicts are retried together, because one can resolve another.
+        let retried = if conflicts.clone().any(|stop| Instant::now() >= stop.retry_at) { conflicts.count() } else { 0 };
+        if let Some(wait) = self.wait.as_mut().filter(|_| retried > 0) {
+            wait.update(self.context, self.sink, keys).await?;
+        }
         let (before, ends) = (self.offsets.clone(), store.log.last_ends(keys).await?);
-        self.stops.retain(|partition, stop| before.get(partition) == Some(&stop.offset));
+        self.barrier = self.barrier.take().filter(|barrier| self.precedes(barrier, topic));
         let (mut items, mut bytes) = (Vec::new(), 0);
         let (later, first) = keys.split_at(self.first_partition as usize % keys.len());
-        for key in first.iter().chain(later) {
-            if let Some(end) = ends.get(key).filter(|_| bytes < STEP_BYTES) {
-                self.first_partition = key.partition_id + 1;
-                bytes += self.fetch(topic, *key, *end, &mut items).await?;
-            }
+        for (key, end) in first.iter().chain(later).filter_map(|key| Some((*key, *ends.get(key)?))) {
+            let max_bytes = match self.stops.get(&key.partition_id) {
+                Some(stop) if stop.is_conflict && retried > 0 => FETCH_BYTES.min(STEP_BYTES / retried),
+                Some(stop) if !stop.is_conflict && Instant::now() >= stop.retry_at => 1,
+                None if bytes < STEP_BYTES => {
+                    self.first_partition = key.partition_id + 1;
+                    FETCH_BYTES
+                }
+                _ => continue,
+            };
+            bytes += Box::pin(self.fetch(topic, key, end, max_bytes, &mut items)).await?;
         }
-        if items.is_empty() {
+        let known = self.memory.state.partitions.replace(topic.partition_count).unwrap_or(topic.partition_count);
+        let is_behind = before.range(..known).any(|(partition, offset)| {
+            ends.get(&PartitionKey::new(topic.id, *partition)).is_some_and(|end| *offset < end.stable.get())
+        });
+        let has_grown = known < topic.partition_count && is_behind;
+        if items.is_empty() && !has_grown {
             return Ok(false);
         }
-        // After the records, so that it has the columns that were added for them.
-        let missing = || ConnectorError::Failed("the table does not exist".to_owned());
-        let (layout, has_triggers) = store.connectors.sink_table(self.sink).await?.ok_or_else(missing)?;
-        let table = Table::new(Layout::parse(&layout)?, has_triggers, &self.options).map_err(ConnectorError::Failed)?;
-        let table = Arc::new(table);
+        // After the records, so that it has the columns and the barriers that were added for them.
+        let table = self.table().await?;
+        if has_grown && !table.is_log && table.captures.is_empty() {
+            let reason = "the topic got more partitions while the sink was behind, so a key's records can be applied out of order";
+            add_difference(self.sink, "order", reason.to_owned());
+        }
+        let barriers =
+            table.captures.iter().flat_map(|capture| &capture.barriers).filter(|barrier| self.precedes(barrier, topic));
+        self.barrier = barriers.min_by_key(|barrier| barrier.ends.iter().sum::<i64>()).cloned();
+        if let Some(barrier) = &self.barrier {
+            items.retain(|item| item.offset.is_none_or(|offset| offset < barrier.end(item.partition)));
+        }
         let mut items = self.convert(&table, items).await?;
-        items.retain(|item| before.get(&item.partition) != Some(&item.next_offset));
+        items.retain(|item| item.offset.is_some());
         self.write(topic, &table, items).await?;
         self.stops.retain(|partition, stop| self.offsets.get(partition) == Some(&stop.offset));
         Ok(self.offsets != before)
     }
 
+    fn precedes(&self, barrier: &Barrier, topic: &Topic) -> bool {
+        barrier.topic_id == topic.id && self.offsets.iter().any(|(partition, offset)| *offset < barrier.end(*partition))
+    }
+
+    /// Looks for a replaced table, and for a new column that earlier records would have filled.
+    async fn inspect(&mut self) -> Result<()> {
+        if !self.inspections.is_due() {
+            return Ok(());
+        }
+        let started = Instant::now();
+        let new = self.context.store.connectors.table_state(self.sink).await?;
+        self.inspections.finish(started);
+        if let Some(new) = new
+            && let Some(old) = self.memory.state.table.replace(new.clone())
+            && old["database"] == new["database"]
+            && old["id"] != new["id"]
+            && self.sink.records > 0
+        {
+            add_difference(self.sink, "table", "the table was replaced, for example by a restore".to_owned());
+        }
+        if !self.memory.state.ignored_fields.is_empty() && self.sink.error.is_none() {
+            match self.table().await {
+                Err(ConnectorError::Store(error)) if error.is_contended() => {}
+                outcome => drop(outcome?),
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) async fn table(&mut self) -> Result<Arc<Table>> {
+        let missing = || ConnectorError::Failed("the table does not exist".to_owned());
+        let table =
+            Table::new(self.context.store.connectors.sink_table(self.sink).await?.ok_or_else(missing)?, &self.options)?;
+        if let Some(field) = self.memory.state.ignored_fields.extract_if(.., |field| table.has_column(field)).last() {
+            add_difference(
+                self.sink,
+                "column",
+                format!("column {field} was added after the sink had skipped values for it"),
+            );
+        }
+        Ok(Arc::new(table))
+    }
+
     /// Adds the next items of a partition, and returns their size.
-    async fn fetch(&mut self, topic: &Topic, key: PartitionKey, end: LogEnd, items: &mut Vec<Item>) -> Result<usize> {
+    async fn fetch(
+        &mut self,
+        topic: &Topic,
+        key: PartitionKey,
+        end: LogEnd,
+        max_bytes: usize,
+        items: &mut Vec<Item>,
+    ) -> Result<usize> {
         let partition = key.partition_id;
         let offset = self.offsets.get(&partition).copied().unwrap_or_default();
-        let stop = self.stops.get(&partition);
-        if stop.is_some_and(|stop| Instant::now() < stop.retry_at) {
+        if self.barrier.as_ref().is_some_and(|barrier| offset >= barrier.end(partition)) {
             return Ok(0);
         }
-        let limit = ReadLimit { max_bytes: if stop.is_some() { 1 } else { FETCH_BYTES }, at_least_one: true };
-        let gap = |next_offset: i64| Item { partition, next_offset, record: None, changes: Ok(Vec::new()) };
-        let (log, reader) = (&self.context.store.log, Isolation::ReadCommitted.into());
-        let batches = match log.fetch(key, Offset::new(offset), limit, end, topic.config.compacted, reader).await {
+        let log = &self.context.store.log;
+        let read = |offset: i64, max_bytes: usize| {
+            let limit = ReadLimit { max_bytes, at_least_one: true };
+            Box::pin(log.fetch(
+                key,
+                Offset::new(offset),
+                limit,
+                end,
+                topic.config.compacted,
+                Isolation::ReadCommitted.into(),
+            ))
+        };
+        let item =
+            |offset, next_offset, record| Item { partition, offset, next_offset, record, changes: Ok(Vec::new()) };
+        let batches = match read(offset, max_bytes).await {
             Ok(fetched) => fetched.records,
             Err(ReadError::Store(error)) => return Err(error.into()),
             Err(ReadError::OffsetOutOfRange(end)) if offset < end.start.get() => {
-                let last = end.start.get() - 1;
-                self.warning = Some(format!(
-                    "offsets {offset} to {last} of partition {partition} were deleted before the sink read them"
-                ));
-                items.push(gap(end.start.get()));
+                self.note_gap(partition, offset, end.start.get());
+                items.push(item(Some(offset), end.start.get(), None));
                 return Ok(0);
             }
             Err(ReadError::OffsetOutOfRange(_)) => {
-                self.stop(partition, "the offset is past the end of the log; reset it".to_owned());
+                self.stop(partition, "the offset is past the end of the log; reset it".to_owned(), false);
                 return Ok(0);
             }
         };
         let (records, next_offset) = match unpack(&batches, partition, offset) {
             Ok(unpacked) => unpacked,
             Err(error) => {
-                self.stop(partition, format!("cannot read a record batch: {error}"));
+                self.stop(partition, format!("cannot read a record batch: {error}"), false);
                 return Ok(0);
             }
         };
-        // For `Item::repeated_by`. The item is dropped after the conversion.
-        if records.first().is_some_and(|first| first.value.is_none() && first.offset == offset) {
-            let limit = ReadLimit { max_bytes: 1, at_least_one: true };
-            match log.fetch(key, Offset::new(offset - 1), limit, end, topic.config.compacted, reader).await {
+        let is_first = !records.is_empty() && self.started.insert(partition);
+        let is_tombstone = records.first().is_some_and(|first| first.value.is_none() && first.offset == offset);
+        let (mut position, mut bytes) = (offset, 0);
+        for (is_wanted, count, max_bytes) in [(is_first, EARLIER_RECORDS, FETCH_BYTES / 4), (is_tombstone, 1, 1)] {
+            let from = (offset - count).max(end.start.get());
+            let fetched = match is_wanted && from < offset {
+                true => read(from, max_bytes).await,
+                false => continue,
+            };
+            match fetched {
                 Ok(fetched) => {
+                    bytes += fetched.records.len();
                     let earlier =
-                        unpack(&fetched.records, partition, offset - 1).into_iter().flat_map(|(records, _)| records);
+                        unpack(&fetched.records, partition, from).into_iter().flat_map(|(records, _)| records);
                     items.extend(
-                        earlier
-                            .take(1)
-                            .filter(|record| record.offset < offset)
-                            .map(|record| Item { record: Some(record), ..gap(offset) }),
+                        earlier.filter(|record| record.offset < offset).map(|record| item(None, offset, Some(record))),
                     );
                 }
                 Err(ReadError::OffsetOutOfRange(_)) => {}
                 Err(ReadError::Store(error)) => return Err(error.into()),
             }
         }
-        let (mut position, mut bytes) = (offset, 0);
         for record in records {
             // The committed offset of a stopped partition must be that of its record.
-            items.extend((position < record.offset).then(|| gap(record.offset)));
+            items.extend((position < record.offset).then(|| item(Some(position), record.offset, None)));
             position = record.offset + 1;
             bytes += record.value.as_ref().map_or(0, Vec::len) + size_of::<Item>();
-            items.push(Item { record: Some(record), ..gap(position) });
+            items.push(item(Some(record.offset), position, Some(record)));
         }
-        items.extend((position < next_offset).then(|| gap(next_offset)));
+        items.extend((position < next_offset).then(|| item(Some(position), next_offset, None)));
         Ok(bytes)
     }
 
-    /// Leaves no item that needs a lookup.
-    async fn convert(&mut self, table: &Arc<Table>, mut items: Vec<Item>) -> Result<Vec<Item>> {
-        self.schemas.evict();
-        let mut is_first_pass = true;
-        loop {
-            let (mut schemas, table) = (std::mem::take(&mut self.schemas), Arc::clone(table));
-            let job = move || {
-                for index in 0..items.len() {
-                    let (earlier, item) = (&items[..index], &items[index]);
-                    if let Some(record) =
-                        item.record.as_ref().filter(|_| is_first_pass || matches!(item.changes, Err(Unfit::Needs(_))))
-                    {
-                        let repeated = earlier.last().and_then(|previous| previous.repeated_by(record));
-                        items[index].changes = repeated.unwrap_or_else(|| table.changes(record, &mut schemas));
-                    }
-                }
-                (schemas, items)
-            };
-            (self.schemas, items) = self.context.convert(job).await?;
-            let mut is_complete = true;
-            for item in &items {
-                if let Err(Unfit::Needs(lookup)) = &item.changes {
-                    Box::pin(self.schemas.load(self.context, &self.sink.topic, lookup.clone())).await?;
-                    is_complete = false;
-                }
-            }
-            if is_complete {
-                return Ok(items);
-            }
-            is_first_pass = false;
-        }
+    /// A sink that has written nothing cannot have missed a delete, so a resync of the capture repairs its table.
+    fn note_gap(&mut self, partition: i32, offset: i64, start: i64) {
+        let reason = format!(
+            "offsets {offset} to {} of partition {partition} were deleted before the sink read them",
+            start - 1
+        );
+        add_difference(self.sink, if self.sink.records == 0 { "expired" } else { "unread" }, reason);
     }
 
-    /// Halves a slice that is rejected or needs another session's lock, until it has a single record.
-    async fn write(&mut self, topic: &Topic, table: &Table, mut items: Vec<Item>) -> Result<()> {
-        let dead_letter_topic = match &self.options.dead_letter_topic {
-            Some(name) => self.context.store.catalog.topic(name).await?,
-            None => None,
-        };
-        let (mut slices, mut stopped, mut postponed) = (VecDeque::new(), BTreeSet::new(), BTreeSet::new());
-        while !items.is_empty() {
-            slices.push_front(items.split_off(items.len().saturating_sub(RECORDS_PER_TRANSACTION)));
-        }
-        while let Some(mut slice) = slices.pop_front() {
-            slice.retain(|item| !stopped.contains(&item.partition));
-            let unfit = slice.iter().position(|item| item.changes.is_err()).filter(|_| dead_letter_topic.is_none());
-            if let Some(index) = unfit.filter(|index| *index > 0) {
-                slices.push_front(slice.split_off(index));
-            } else if let (Some(_), Some(Item { partition, changes: Err(Unfit::Invalid(reason)), .. })) =
-                (unfit, slice.first())
-            {
-                let missing = self
-                    .options
-                    .dead_letter_topic
-                    .iter()
-                    .map(|name| format!("; dead-letter topic {name} does not exist"));
-                self.stop(*partition, reason.clone() + &String::from_iter(missing));
-                stopped.insert(*partition);
-                slices.push_front(slice);
-                continue;
-            }
-            match self.commit(topic, table, &slice, dead_letter_topic.as_deref()).await {
-                Err(error) if slice.len() > 1 && may_succeed_in_parts(&error) => {
-                    slices.push_front(slice.split_off(slice.len() / 2));
-                    slices.push_front(slice);
-                }
-                // The row that is in the way may be changed by another partition, as when a key changes.
-                Err(ConnectorError::Row { is_conflict: true, .. }) if postponed.insert(slice[0].partition) => {
-                    let partition = slice[0].partition;
-                    slice.extend(
-                        slices.iter_mut().flat_map(|later| later.extract_if(.., |item| item.partition == partition)),
-                    );
-                    slices.push_back(slice);
-                }
-                Err(ConnectorError::Row { reason, .. }) if slice[0].changes.is_ok() && slice[0].record.is_some() => {
-                    slice[0].changes = Err(Unfit::Invalid(reason));
-                    slices.push_front(slice);
-                }
-                outcome => outcome?,
-            }
-        }
-        Ok(())
+    pub(super) async fn convert(&mut self, table: &Arc<Table>, items: Vec<Item>) -> Result<Vec<Item>> {
+        let job =
+            Conversion { table: Arc::clone(table), memory: std::mem::take(&mut self.memory), items, converted: 0 };
+        let Conversion { memory, items, .. } =
+            self.schemas.run(self.context, &self.sink.topic, job, Conversion::run).await?;
+        self.memory = memory;
+        self.store_memory();
+        Ok(items)
     }
 
-    async fn commit(
-        &mut self,
-        topic: &Topic,
-        table: &Table,
-        items: &[Item],
-        dead_letter_topic: Option<&Topic>,
-    ) -> Result<()> {
-        if items.is_empty() {
-            return Ok(());
-        }
-        let mut batch = SinkBatch { topic_id: topic.id, warning: self.warning.clone(), ..SinkBatch::default() };
-        let mut changes = Vec::new();
-        for item in items {
-            let committed = self.offsets.get(&item.partition).copied().unwrap_or_default();
-            batch.offsets.insert(item.partition, committed..item.next_offset);
-            match (&item.changes, &item.record, dead_letter_topic) {
-                (Ok(own), record, _) => {
-                    changes.extend(own);
-                    batch.records += usize::from(record.is_some());
-                }
-                (Err(Unfit::Invalid(reason)), Some(record), Some(target)) => {
-                    batch.dead_letter_topic_id = target.id;
-                    batch.dead_letters.push(self.dead_letter(record, reason, target));
-                }
-                (Err(unfit), ..) => return Err(ConnectorError::Failed(format!("cannot write a record: {unfit:?}"))),
-            }
-        }
-        batch.request = request::build(table, &changes, items.len() > 1);
-        let advanced = Vec::from_iter(batch.offsets.iter().map(|(partition, range)| (*partition, range.end)));
-        self.context.store.connectors.write_sink(self.sink, batch).await?;
-        self.offsets.extend(advanced);
-        if let Some(warning) = self.warning.take() {
-            warn!(connector = self.sink.name, "{warning}");
-        }
-        Ok(())
-    }
-
-    /// Has the headers of a queue's dead letters.
-    fn dead_letter(&self, record: &Record, reason: &str, target: &Topic) -> OutgoingRecord {
-        let (partition, offset) = (record.partition.to_string(), record.offset.to_string());
-        let context = [
-            ("topic", &*self.sink.topic),
-            ("partition", &partition),
-            ("offset", &offset),
-            ("group", &self.sink.name),
-            ("message", reason),
-        ];
-        let context = context.map(|(name, value)| (format!("__dlq.errors.{name}").into(), Some(value.into())));
-        OutgoingRecord {
-            partition: partitioner(target)(record.key.as_deref()),
-            key: record.key.clone(),
-            value: record.value.clone(),
-            headers: record.headers.iter().cloned().chain(context).collect(),
+    /// The next batch commits it.
+    fn store_memory(&mut self) {
+        self.sink.notes.state = json!(self.memory.state);
+        for (kind, reason) in self.memory.warnings.drain() {
+            self.sink.notes.differences.entry(kind.to_owned()).or_insert(reason);
         }
     }
 
     /// At the partition's committed offset.
-    fn stop(&mut self, partition: i32, reason: String) {
-        let offset = self.offsets.get(&partition).copied().unwrap_or_default();
+    pub(super) fn stop(&mut self, partition: i32, reason: String, is_conflict: bool) {
+        let (offset, now) = (self.offsets.get(&partition).copied().unwrap_or_default(), Instant::now());
         let previous = self.stops.remove(&partition).filter(|stop| stop.offset == offset);
-        let mut backoff = previous.map_or(Backoff::new(FIRST_RETRY, LONGEST_RETRY), |stop| stop.backoff);
-        self.stops.insert(partition, Stop { offset, reason, retry_at: Instant::now() + backoff.next_delay(), backoff });
+        let (since, mut backoff) =
+            previous.map_or((now, Backoff::new(FIRST_RETRY, LONGEST_RETRY)), |stop| (stop.since, stop.backoff));
+        self.stops.insert(
+            partition,
+            Stop { offset, reason, is_conflict, since, retry_at: now + backoff.next_delay(), backoff },
+        );
     }
 
     async fn report(&mut self) -> Result<()> {
+        let is_stalled =
+            self.stops.values().any(|stop| !stop.is_conflict || stop.since.elapsed() >= UNREPORTED_CONFLICT);
+        if !is_stalled && !self.stops.is_empty() {
+            return Ok(());
+        }
         let describe = |(partition, stop): (&i32, &Stop)| {
             format!("partition {partition} stopped at offset {}: {}", stop.offset, stop.reason)
         };

@@ -1,11 +1,15 @@
 //! Writes the records of a topic to a table.
 
 mod cell;
+mod conflict;
 mod consumer;
-mod document;
-mod fetch;
+mod key;
+mod memory;
+mod options;
 mod request;
+mod resync;
 mod row;
-mod source_types;
+mod table;
+mod writer;
 
 pub(crate) use consumer::run;

@@ -3,8 +3,12 @@
 use std::collections::{HashMap, HashSet};
 
 use serde::Serialize;
+use serde_json::{Value, json};
 
-use super::row::{Cell, RowChange, Table};
+use super::{
+    row::{Cell, RowChange},
+    table::Table,
+};
 use crate::layout::{ColumnDefault, Kind};
 
 #[derive(Serialize)]
@@ -30,11 +34,21 @@ pub(super) fn build(table: &Table, changes: &[&RowChange], can_split: bool) -> O
     let is_ordered = table.has_triggers
         || changes.iter().any(|change| change.cells.contains(&Cell::Unchanged) || key_of(table, change).is_none());
     let steps = if is_ordered { in_order(table, changes) } else { last_of_each_key(table, changes) };
-    let key = Vec::from_iter(table.key.iter().map(|position| table.layout.columns[*position].name.as_str()));
-    (!steps.is_empty()).then(|| serde_json::to_vec(&Request { key, steps, can_split }).ok()).flatten()
+    (!steps.is_empty()).then(|| serde_json::to_vec(&Request::new(table, steps, can_split)).ok()).flatten()
 }
 
-fn key_of<'r>(table: &Table, change: &'r RowChange) -> Option<Vec<&'r str>> {
+/// The request for `kafka_compare_rows`, with the rows in their order.
+pub(super) fn comparison(table: &Table, changes: &[&RowChange]) -> Value {
+    json!(Request::new(table, in_order(table, changes), false))
+}
+
+impl<'r> Request<'r> {
+    fn new(table: &'r Table, steps: Vec<Step<'r>>, can_split: bool) -> Self {
+        Self { key: table.key.iter().map(|position| table.name(*position)).collect(), steps, can_split }
+    }
+}
+
+pub(super) fn key_of<'r>(table: &Table, change: &'r RowChange) -> Option<Vec<&'r str>> {
     let value =
         |position: &usize| if let Cell::Value(value) = &change.cells[*position] { value.as_deref() } else { None };
     table.key.iter().map(value).collect::<Option<_>>().filter(|_| !table.key.is_empty())
@@ -96,17 +110,20 @@ impl<'r> Step<'r> {
     fn new(table: &'r Table, first: &'r RowChange) -> Self {
         let cells = || table.layout.columns.iter().zip(&first.cells).enumerate();
         // An insert would fail on such a column before it finds the existing row.
-        let needs_existing_row = cells().any(|(_, (column, cell))| {
-            *cell == Cell::Unchanged && column.required && column.default == ColumnDefault::None
-        });
+        let needs_existing_row = !table.is_log
+            && cells().any(|(position, (column, cell))| {
+                matches!(cell, Cell::Omitted | Cell::Unchanged)
+                    && column.required
+                    && column.default == ColumnDefault::None
+                    && !table.key.contains(&position)
+            })
+            && key_of(table, first).is_some();
         let updates = cells().filter(|(position, (column, cell))| {
             !table.key.contains(position)
                 && match cell {
                     Cell::Value(_) => column.default != ColumnDefault::Identity,
-                    Cell::Omitted => {
-                        !needs_existing_row && matches!(column.default, ColumnDefault::None | ColumnDefault::Value)
-                    }
-                    Cell::Unchanged => false,
+                    Cell::Reset => true,
+                    Cell::Omitted | Cell::Unchanged => false,
                 }
         });
         let columns = cells().filter(|(_, (_, cell))| matches!(cell, Cell::Value(_)));

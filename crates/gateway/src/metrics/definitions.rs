@@ -128,8 +128,8 @@ metrics! {
     }
     "Captures and sinks" {
         CONNECTOR_STATE: Gauge, "pgqueue_gateway_connector_state", ["connector", "kind", "state"],
-            "1 for the current state (running, snapshot, paused, failed or removing) of each capture or sink that is \
-             assigned to this gateway, and 0 for the other states";
+            "1 for the current state (running, snapshot, resync, paused, failed or removing) of each capture or sink \
+             that is assigned to this gateway, and 0 for the other states";
         CONNECTOR_BACKLOG: Gauge, "pgqueue_gateway_connector_backlog", ["connector", "kind"],
             "Unpublished changes of a capture, counted up to one million, or the consumer lag of a sink";
         CONNECTOR_BACKLOG_SECONDS: Gauge, "pgqueue_gateway_connector_backlog_seconds", ["connector", "kind"],
@@ -143,7 +143,7 @@ metrics! {
         CONNECTOR_SNAPSHOT_ROWS: Gauge, "pgqueue_gateway_connector_snapshot_rows", ["connector", "kind"],
             "Rows that the latest snapshot of a capture has read";
         CONNECTOR_WARNING: Gauge, "pgqueue_gateway_connector_warning", ["connector", "kind"],
-            "1 if the connector has a warning, such as a truncated table, until it is resumed; otherwise 0";
+            "1 if the connector has a warning that its copy may differ or its constraints may stall it; otherwise 0";
     }
     "PostgreSQL connections and metric queries" {
         POOL_CONNECTIONS: Gauge, "pgqueue_gateway_pool_connections", ["pool", "state"],

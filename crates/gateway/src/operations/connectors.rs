@@ -1,4 +1,4 @@
-//! Lists, pauses, resumes and removes captures and sinks.
+//! Lists, pauses, resumes, resyncs and removes captures and sinks.
 
 use store::{ConnectorCommand, ConnectorStatus};
 use wire::ErrorCode;
@@ -21,7 +21,8 @@ pub(crate) async fn list(caller: Caller<'_>, request: &ListRequest) -> Result<Li
     for connector in &mut page.items {
         let may_read = caller.session.principal().role().is_none()
             && caller.client().is_allowed(Operation::Read, Resource::Topic(&connector.topic));
-        if let Some(error) = connector.error.as_mut().filter(|_| !may_read) {
+        let resync_error = connector.resync.as_mut().and_then(|resync| resync.error.as_mut());
+        for error in connector.error.iter_mut().chain(resync_error).filter(|_| !may_read) {
             "you need unrestricted READ permission on the topic to see the error".clone_into(error);
         }
     }

@@ -25,6 +25,7 @@ pub(crate) enum GroupKind {
     Kafka(GroupType),
     Sql,
     PgQueue,
+    Sink,
 }
 
 /// Why a group is stuck.
@@ -66,6 +67,7 @@ impl GroupDetails {
             if !workers.is_empty() || entry.idle_for.is_some_and(|idle| idle < ACTIVE_FOR) { "Active" } else { "Idle" };
         let (kind, state, mut members) = match view {
             Some(view) if !view.members.is_empty() => (GroupKind::Kafka(view.group_type), view.state, view.members),
+            _ if entry.is_sink => (GroupKind::Sink, activity, Vec::new()),
             _ if entry.has_workers => (
                 GroupKind::PgQueue,
                 activity,

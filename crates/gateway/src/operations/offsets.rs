@@ -85,7 +85,7 @@ pub(crate) async fn reset(caller: Caller<'_>, group: &str, topic: &str, offsets:
     let as_queue = match details.kind {
         GroupKind::Kafka(group_type) => group_type == GroupType::Share,
         GroupKind::Sql => details.entry.queue_topics.contains(&topic.name),
-        GroupKind::PgQueue => false,
+        GroupKind::PgQueue | GroupKind::Sink => false,
     };
     caller.shared.coordinator.reset_offsets(group, &checked, as_queue).await.map_err(|error| match error {
         ApiError::Code(code @ ErrorCode::NonEmptyGroup) => {

@@ -2,9 +2,13 @@
 
 mod application;
 mod capture;
+mod constraints;
+mod differences;
 mod formats;
+mod meaning;
 mod operation;
 mod privileges;
+mod resync;
 mod sink;
 
 use std::time::Duration;
@@ -63,6 +67,27 @@ impl Sql {
     async fn wait_for_error(&mut self, part: &str) {
         self.wait(&format!("bool_or(state = 'failed' AND strpos(error, $${part}$$) > 0) FROM @connectors"), "true")
             .await;
+    }
+
+    async fn wait_for_warning(&mut self, part: &str) {
+        self.wait(&format!("bool_or(strpos(warning, $${part}$$) > 0) FROM @connectors"), "true").await;
+    }
+
+    async fn warnings(&mut self) -> String {
+        self.text("string_agg(warning, E'\\n') FROM @connectors").await
+    }
+
+    /// Returns the numbers of missing, changed, extra and moved rows.
+    async fn resync(&mut self, name: &str, dry_run: bool) -> String {
+        self.run(&format!("SELECT @resync('{name}', {dry_run})")).await;
+        let of = |field: &str| {
+            format!(
+                "{field} FROM @connectors, jsonb_to_record(resync) r(phase text, missing int, changed int, extra int, moved int) WHERE name = '{name}'"
+            )
+        };
+        self.wait(&of("coalesce(resync->>'error', phase)"), "done").await;
+        self.settle().await;
+        self.text(&of("concat_ws(' ', missing, changed, extra, moved)")).await
     }
 
     /// Waits until every change is in its topic, and every sink has written it.
@@ -144,15 +169,28 @@ impl Fixture {
 
     /// An empty key or value is null.
     async fn produce<T: AsRef<[u8]>>(&self, topic: &str, records: &[(&str, T)]) {
+        self.produce_all(&[(topic.to_owned(), records)]).await;
+    }
+
+    async fn produce_all<K: AsRef<[u8]>, V: AsRef<[u8]>>(&self, topics: &[(String, &[(K, V)])]) {
         let producer: FutureProducer = self.client().set("compression.codec", "zstd").create().unwrap();
-        let sends = Vec::from_iter(records.iter().map(|(key, value)| {
+        let records = topics.iter().flat_map(|(topic, records)| records.iter().map(move |record| (topic, record)));
+        let sends = Vec::from_iter(records.map(|(topic, (key, value))| {
             let mut record = FutureRecord::to(topic).partition(0).timestamp(1_700_000_000_123);
-            record.key = Some(*key).filter(|key| !key.is_empty());
+            record.key = Some(key.as_ref()).filter(|key| !key.is_empty());
             record.payload = Some(value.as_ref()).filter(|value| !value.is_empty());
             producer.send_result(record).unwrap()
         }));
         for send in sends {
             send.await.unwrap().unwrap();
+        }
+    }
+
+    /// Deletes every current record, as retention would.
+    async fn expire(&mut self, topic: &str) {
+        let partitions = self.sql.text(&format!("partitions FROM @topics WHERE topic = '{topic}'")).await;
+        for partition in 0..partitions.parse().unwrap() {
+            self.gateway.client().await.call(2, crate::samples::delete_records(topic, partition, -1)).await;
         }
     }
 }
@@ -180,6 +218,7 @@ pub(crate) async fn copy_a_table(connection: &mut PgConnection) {
              SELECT @sink('copied', 'queue.b', 'rejected', name => 'b')",
             "count(*) = 1 FROM queue.b",
         ),
+        ("SELECT @resync('a'); SELECT @resync('b')", "bool_and(resync->>'phase' = 'done') FROM @connectors"),
         (
             "ALTER TABLE queue.a ADD note text; INSERT INTO queue.a VALUES (2), (3); SELECT @remove_connector('a')",
             "array_agg((name, records, dead_letters))::text = '{\"(b,2,1)\"}' FROM @connectors",

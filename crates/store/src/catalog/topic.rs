@@ -53,6 +53,18 @@ impl Topic {
         hashes.map(|hash| (hash % partition_count.unsigned_abs()) as i32)
     }
 
+    /// `pgqueue.partitioner` is murmur2 instead of CRC-32.
+    #[must_use]
+    pub fn uses_murmur2(&self) -> bool {
+        self.configs.get("pgqueue.partitioner").is_some_and(|name| name == "murmur2")
+    }
+
+    /// The partition in which SQL, connectors and the console put a key.
+    #[must_use]
+    pub fn partition_of(&self, key: &[u8]) -> i32 {
+        Self::key_partitions(key, self.partition_count)[usize::from(self.uses_murmur2())]
+    }
+
     /// From a row of the topic table, with `created_at_ms` and `kafka_defaults`.
     pub(super) fn read(row: &PgRow) -> Result<Topic, StoreError> {
         let defaults = read_configs(row, "kafka_defaults")?;

@@ -9,7 +9,8 @@ use uuid::Uuid;
 use super::{
     cursor::{ChangeCursor, ReadState},
     handle::{Connector, ConnectorError, Connectors},
-    transaction::{OutgoingRecord, Progress, creator_result, only_row},
+    resync::KeyChanges,
+    transaction::{OutgoingRecord, Progress, only_row},
 };
 use crate::{
     database::{Bind, Bound},
@@ -61,7 +62,7 @@ pub struct Chunk {
 #[derive(Debug, Clone)]
 pub struct SnapshotProgress {
     /// `None` after the last chunk.
-    next_position: Option<Value>,
+    pub next_position: Option<Value>,
     rows: i64,
 }
 
@@ -78,6 +79,16 @@ pub struct Publication {
     pub failed_rows: Vec<Change>,
     pub snapshot: Option<SnapshotProgress>,
     pub warning: Option<String>,
+    pub resync_keys: KeyChanges,
+    /// A resync has published every missing row. It began when the log start offsets had this sum.
+    pub complete_from: Option<i64>,
+}
+
+impl Changes {
+    /// No change had a higher ID during the read.
+    pub fn last_id(&self) -> i64 {
+        self.state.last_drawn
+    }
 }
 
 impl Connector {
@@ -179,19 +190,27 @@ impl Connectors {
     /// # Errors
     /// If the connector's role cannot read the table now.
     pub async fn read_chunk(&self, connector: &Connector, max_row_bytes: i64) -> Result<Option<Chunk>, ConnectorError> {
-        let (Some(position), Some(table)) = (&connector.snapshot_position, connector.table_id) else { return Ok(None) };
+        match &connector.snapshot_position {
+            Some(position) => self.read_chunk_at(connector, position, max_row_bytes).await,
+            None => Ok(None),
+        }
+    }
+
+    /// A chunk of the connector's table, or `None` if the table does not exist. An empty object is the first position.
+    ///
+    /// # Errors
+    /// If the connector's role cannot read the table now.
+    pub async fn read_chunk_at(
+        &self,
+        connector: &Connector,
+        position: &Value,
+        max_row_bytes: i64,
+    ) -> Result<Option<Chunk>, ConnectorError> {
+        let Some(table) = connector.table_id else { return Ok(None) };
         let request = json!({
             "table": table, "position": position, "max_rows": MAX_ROWS, "max_bytes": MAX_BYTES, "max_row_bytes": max_row_bytes,
         });
-        let _permit = self.creator_permits.acquire().await;
-        let mut connection = self.db.acquire_for_coordination().await?;
-        let mut transaction = self.db.begin_pipelined(&mut connection).await?;
-        let ticket = self.push_as_creator(&mut transaction, connector.id, request.to_string().as_bytes());
-        let results = transaction.flush().await;
-        let rolled_back = transaction.rollback().await;
-        let results = results.inspect_err(|_| connection.close_on_drop()).map_err(StoreError::from)?;
-        rolled_back?;
-        let mut texts = creator_result(&results, ticket)?.into_iter();
+        let mut texts = self.read_as_creator(connector.id, request.to_string().as_bytes()).await?.into_iter();
         let layout = texts.next().flatten().unwrap_or_default();
         let next_position = texts.next().flatten().map(|text| serde_json::from_str(&text)).transpose();
         let next_position = next_position.map_err(|error| StoreError::Corrupt(error.to_string()))?;
@@ -230,7 +249,18 @@ impl Connectors {
 
     /// Returns the ID of the transaction.
     async fn commit_publication(&self, connector: &mut Connector, publication: Publication) -> Result<i64, StoreError> {
-        let Publication { topic_id, records, published, failed, failed_rows, snapshot, warning } = publication;
+        let Publication {
+            topic_id,
+            records,
+            published,
+            failed,
+            failed_rows,
+            snapshot,
+            warning,
+            resync_keys,
+            complete_from,
+        } = publication;
+        let count = records.len();
         let mut connection = self.db.acquire_for_coordination().await?;
         let encoding = self.db.encoding(&mut connection).await?;
         let mut transaction = self.db.begin_pipelined(&mut connection).await?;
@@ -262,8 +292,12 @@ impl Connectors {
             let position = next_position.as_ref().map(Value::to_string);
             transaction.push(statement(self.statements.advance_snapshot()).bind(position).bind(rows));
         }
+        self.push_key_changes(&mut transaction, connector.id, &resync_keys);
+        if let Some(start) = complete_from {
+            transaction.push(statement(self.statements.complete_sinks()).bind(start));
+        }
         let results = transaction.commit().await?;
-        connector.version = version;
+        connector.set_committed(version, count);
         connector.warning = warning.or(connector.warning.take());
         if let Some(SnapshotProgress { next_position, rows }) = snapshot {
             connector.snapshot_rows = next_position.as_ref().and(connector.snapshot_rows).map(|before| before + rows);

@@ -22,7 +22,7 @@ pub(super) struct ReadState {
     /// The first transaction that had not started according to the snapshot.
     xmax: i64,
     in_progress: Vec<i64>,
-    last_drawn: i64,
+    pub(super) last_drawn: i64,
 }
 
 impl ReadState {

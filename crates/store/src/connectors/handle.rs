@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use sqlx::Row;
+use sqlx::{Row, types::Json};
 use tokio::sync::Semaphore;
 use uuid::Uuid;
 
-use super::{statements::ConnectorStatements, triggers::TriggerStatements};
+use super::{resync::ResyncProgress, statements::ConnectorStatements, triggers::TriggerStatements};
 use crate::{database::Database, error::StoreError, log::Log, recovery::Recovery};
 
 /// Reads and changes the state of captures and sinks.
@@ -34,6 +35,7 @@ pub struct Connector {
     pub database: String,
     /// The arguments of the SQL function.
     pub options: Value,
+    pub is_paused: bool,
     pub is_removed: bool,
     /// Why the connector's role may not run it.
     pub denial: Option<String>,
@@ -41,10 +43,26 @@ pub struct Connector {
     pub warning: Option<String>,
     /// The rows that a snapshot in progress has read.
     pub snapshot_rows: Option<i64>,
+    /// The records that it has published or written.
+    pub records: i64,
+    /// The next batch stores any change.
+    pub notes: Notes,
+    pub(super) stored_notes: Notes,
     pub(super) snapshot_position: Option<Value>,
     pub(super) table_id: Option<i64>,
     pub(super) version: Uuid,
     pub(super) recovery_epoch: i32,
+}
+
+/// The columns in which a connector records how its copy relates to the source (connectors.md section 6).
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Notes {
+    pub state: Value,
+    /// The reasons why the copy may differ, by their kind.
+    pub differences: BTreeMap<String, String>,
+    pub resync: Option<ResyncProgress>,
+    /// `None` unless a resync is in progress.
+    pub resync_position: Option<Value>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -52,9 +70,9 @@ pub enum ConnectorError {
     /// A command, another gateway or a recovery has intervened. Load the connector again.
     #[error("the connector has changed")]
     Changed,
-    /// The table rejects a row of the batch. `is_conflict`: because of its other rows.
+    /// The table rejects a row of the batch. `is_conflict`: because of other rows. `is_reference`: through a foreign key.
     #[error("{reason}")]
-    Row { reason: String, is_conflict: bool },
+    Row { reason: String, is_conflict: bool, is_reference: bool },
     /// The connector cannot continue until the cause is removed.
     #[error("{0}")]
     Failed(String),
@@ -94,7 +112,7 @@ impl Connectors {
         rows.iter().map(|row| Ok((row.try_get("id")?, row.try_get("name")?))).collect()
     }
 
-    /// `None` if the connector is paused or was removed.
+    /// `None` if the connector was removed.
     ///
     /// # Errors
     /// If the query fails.
@@ -103,6 +121,7 @@ impl Connectors {
         let (recovery_epoch, rows) = self.recovery.query(&mut connection, |_| self.statements.load().bind(id)).await?;
         let Some(row) = rows.first() else { return Ok(None) };
         let snapshot_position: Option<Value> = row.try_get("snapshot_position")?;
+        let Json::<Notes>(notes) = row.try_get("notes")?;
         Ok(Some(Connector {
             id,
             name: row.try_get("name")?,
@@ -110,11 +129,15 @@ impl Connectors {
             topic: row.try_get("topic")?,
             database: row.try_get("database")?,
             options: row.try_get("options")?,
+            is_paused: row.try_get("is_paused")?,
             is_removed: row.try_get("is_removed")?,
             denial: row.try_get("denial")?,
             error: row.try_get("error")?,
             warning: row.try_get("warning")?,
             snapshot_rows: row.try_get::<Option<i64>, _>("snapshot_rows")?.filter(|_| snapshot_position.is_some()),
+            records: row.try_get("records")?,
+            stored_notes: notes.clone(),
+            notes,
             snapshot_position,
             table_id: row.try_get("table_id")?,
             version: row.try_get("version")?,

@@ -3,6 +3,8 @@
 mod capture;
 mod cursor;
 mod handle;
+mod inspection;
+mod resync;
 mod sink;
 mod statements;
 mod status;
@@ -11,8 +13,9 @@ mod triggers;
 
 pub use capture::{Change, Changes, Chunk, Publication, SnapshotProgress};
 pub use cursor::ChangeCursor;
-pub use handle::{Connector, ConnectorError, Connectors};
-pub use sink::{SinkBatch, SinkOffsets};
+pub use handle::{Connector, ConnectorError, Connectors, Notes};
+pub use resync::{KeyChanges, KeyId, KeyStatus, ResyncKey, ResyncPhase, ResyncProgress};
+pub use sink::{RelatedBacklogs, SinkBatch, SinkOffsets, SinkTable};
 pub use status::{ConnectorCommand, ConnectorStatus};
 pub use transaction::OutgoingRecord;
 pub use triggers::TriggerProblem;

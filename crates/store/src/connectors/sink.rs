@@ -1,7 +1,8 @@
 //! Commits the rows of a sink together with its offsets (connectors.md section 4).
 
-use std::{collections::BTreeMap, ops::Range};
+use std::{collections::BTreeMap, ops::Range, time::Duration};
 
+use serde_json::Value;
 use sqlx::Row;
 use uuid::Uuid;
 
@@ -28,7 +29,28 @@ pub struct SinkBatch {
     pub records: usize,
     pub dead_letter_topic_id: i64,
     pub dead_letters: Vec<OutgoingRecord>,
-    pub warning: Option<String>,
+}
+
+#[derive(Debug)]
+pub struct SinkTable {
+    /// As JSON.
+    pub layout: String,
+    /// It has triggers or foreign keys.
+    pub has_triggers: bool,
+    pub references_itself: bool,
+    /// The `format`, `key`, `columns` and `barriers` of each capture of the topic.
+    pub captures: Value,
+}
+
+/// Another sink of the same table counts as a parent and as a child.
+#[derive(Debug, Clone, Copy)]
+pub struct RelatedBacklogs {
+    /// The captures of the sink's topic, and of the topics of its parents and children.
+    pub captures: bool,
+    /// The sinks of the tables that the sink's table references.
+    pub parents: bool,
+    /// The sinks of the tables that reference it.
+    pub children: bool,
 }
 
 impl Connectors {
@@ -66,14 +88,34 @@ impl Connectors {
         Ok(offsets)
     }
 
-    /// The JSON of the table's layout, and whether the table has triggers or foreign keys. `None` if it does not exist.
+    /// `None` if the table does not exist.
     ///
     /// # Errors
     /// If the query fails.
-    pub async fn sink_table(&self, sink: &Connector) -> Result<Option<(String, bool)>, StoreError> {
+    pub async fn sink_table(&self, sink: &Connector) -> Result<Option<SinkTable>, StoreError> {
         let mut connection = self.db.acquire_for_coordination().await?;
-        let row = self.statements.sink_table().bind(sink.id).fetch_optional(&mut *connection).await?;
-        row.map(|row| Ok((row.try_get("layout")?, row.try_get("has_triggers")?))).transpose()
+        let statement = self.statements.sink_table().bind(sink.id).bind(&sink.topic);
+        let Some(row) = statement.fetch_optional(&mut *connection).await? else { return Ok(None) };
+        Ok(Some(SinkTable {
+            layout: row.try_get("layout")?,
+            has_triggers: row.try_get("has_triggers")?,
+            references_itself: row.try_get("references_itself")?,
+            captures: row.try_get("captures")?,
+        }))
+    }
+
+    /// The related connectors that have a change or a record older than `age` in their backlog.
+    ///
+    /// # Errors
+    /// If the query fails.
+    pub async fn related_backlogs(&self, sink: &Connector, age: Duration) -> Result<RelatedBacklogs, StoreError> {
+        let statement = self.statements.related_backlogs().bind(sink.id).bind(age.as_secs_f64());
+        let row = statement.fetch_one(&mut *self.db.acquire_for_coordination().await?).await?;
+        Ok(RelatedBacklogs {
+            captures: row.try_get("captures")?,
+            parents: row.try_get("parents")?,
+            children: row.try_get("children")?,
+        })
     }
 
     /// # Errors
@@ -84,8 +126,7 @@ impl Connectors {
         let encoding = self.db.encoding(&mut connection).await?;
         let mut transaction = self.db.begin_pipelined(&mut connection).await?;
         let SinkBatch { records, offsets, dead_letters, .. } = &batch;
-        let progress =
-            Progress { records: *records, dead_letters: dead_letters.len(), warning: batch.warning.as_deref() };
+        let progress = Progress { records: *records, dead_letters: dead_letters.len(), warning: None };
         let (advance, version) = self.advance(sink, &progress, encoding);
         transaction.push(advance);
         let statement = Bound::new(self.statements.move_offsets())
@@ -115,7 +156,7 @@ impl Connectors {
             }
         }
         self.commit_as_creator(transaction).await?;
-        sink.version = version;
+        sink.set_committed(version, *records);
         Ok(())
     }
 }

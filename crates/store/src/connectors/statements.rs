@@ -13,20 +13,21 @@ statements! {
 
     /// → the view of connectors.
     statuses: "SELECT name, kind, \"table\", topic, state, backlog, extract(epoch FROM backlog_age)::float8 AS backlog_seconds, \
-          records, held, dead_letters, snapshot_rows, snapshot_estimate, error, warning, role, options \
+          records, held, dead_letters, snapshot_rows, snapshot_estimate, error, warning, role, options, resync \
         FROM {connectors} ORDER BY name";
 
     /// ($1 name, $2 command, $3 its flag) → result; no row if the connector does not exist. Dropping triggers blocks the
     /// table's users while it waits for the lock.
     command: "SELECT CASE $2 WHEN 'pause' THEN {pause_connector}(name) WHEN 'resume' THEN {resume_connector}(name, $3) \
-          WHEN 'remove' THEN {remove_connector}(name, $3) END AS result \
+          WHEN 'remove' THEN {remove_connector}(name, $3) WHEN 'resync' THEN {resync}(name, $3) IS NOT NULL END AS result \
         FROM {kafka_connector} WHERE name = $1 AND ($2 <> 'remove' OR {kafka_limit_lock_wait}(1000))";
 
-    /// ($1 connector) → its row, its table's OID, denial and recovery_epoch, unless it is paused.
+    /// ($1 connector) → its row, its table's OID, denial and recovery_epoch.
     load: "SELECT c.name, c.kind, c.topic, c.options, c.version, c.is_removed, c.error, c.warning, c.snapshot_position, \
-          c.snapshot_rows, a.table_id::bigint, a.denial, current_database()::text AS database, \
+          jsonb_build_object('state', c.state, 'differences', c.differences, 'resync', c.resync, 'resync_position', c.resync_position) AS notes, \
+          c.is_paused, c.records, c.snapshot_rows, a.table_id::bigint, a.denial, current_database()::text AS database, \
           {kafka_recovery_epoch}() AS recovery_epoch \
-        FROM {kafka_connector} c JOIN {kafka_connector_access} a ON a.id = c.id WHERE c.id = $1 AND NOT c.is_paused";
+        FROM {kafka_connector} c JOIN {kafka_connector_access} a ON a.id = c.id WHERE c.id = $1";
 
     /// ($1 connector).
     track_table: "UPDATE {kafka_connector} c SET (table_id, table_schema, table_name) = (t.oid, n.nspname, t.relname), \
@@ -41,10 +42,13 @@ statements! {
     /// ($1 connector, $2 version, $3 error, $4 the offsets of stopped partitions).
     report: "UPDATE {kafka_connector} SET error = $3, stopped_at = $4::jsonb WHERE id = $1 AND version = $2";
 
-    /// ($1 connector, $2 version, $3 new version, $4 recovery epoch, $5 records, $6 dead letters, $7 warning or null) →
-    /// transaction_id. Fails if another batch, a command or a recovery has intervened.
+    /// ($1 connector, $2 version, $3 new version, $4 recovery epoch, $5 records, $6 dead letters, $7 warning or null, $8 notes
+    /// or null) → transaction_id. Fails if another batch, a command or a recovery has intervened.
     advance: "WITH advanced AS (UPDATE {kafka_connector} \
-          SET version = $3, records = records + $5, dead_letters = dead_letters + $6, warning = coalesce($7, warning) \
+          SET version = $3, records = records + $5, dead_letters = dead_letters + $6, warning = coalesce($7, warning), \
+            state = coalesce($8::text::jsonb->'state', state), differences = coalesce($8::jsonb->'differences', differences), \
+            resync = nullif(coalesce($8::jsonb->'resync', resync), 'null'), \
+            resync_position = nullif(coalesce($8::jsonb->'resync_position', resync_position), 'null') \
           WHERE id = $1 AND version = $2 AND {kafka_recovery_epoch}() = $4 \
             AND (SELECT a.denial IS NULL FROM {kafka_connector_access} a WHERE a.id = $1) RETURNING 1) \
         SELECT pg_current_xact_id()::text::bigint AS transaction_id, \
@@ -112,9 +116,44 @@ statements! {
         INSERT INTO {consumer_offset} (consumer_group, topic_id, partition_id) \
         SELECT name, $3, generate_series($4::int, $5 - 1) FROM sink ON CONFLICT DO NOTHING";
 
-    /// ($1 connector) → layout, has_triggers; no row if the table does not exist. Reading its key locks the table.
-    sink_table: "SELECT {kafka_layout_of_table}(table_id)::text AS layout, has_triggers FROM {kafka_connector_access} \
-        WHERE id = $1 AND table_id IS NOT NULL AND {kafka_limit_lock_wait}(100)";
+    /// ($1 connector, $2 topic) → the fields of `SinkTable`; no row if the table does not exist. Reading its key locks the table.
+    sink_table: "SELECT {kafka_layout_of_table}(table_id)::text AS layout, has_triggers, \
+          EXISTS (SELECT FROM pg_constraint k WHERE k.conrelid = table_id AND k.confrelid = table_id) AS references_itself, \
+          (SELECT coalesce(jsonb_agg(jsonb_strip_nulls(jsonb_build_object('format', c.options->'format', \
+              'key', c.state->'table'->'key', 'columns', c.state->'table'->'columns', 'barriers', c.state->'barriers'))), '[]') \
+            FROM {kafka_connector} c WHERE c.kind = 'capture' AND c.topic = $2) AS captures \
+        FROM {kafka_connector_access} WHERE id = $1 AND table_id IS NOT NULL AND {kafka_limit_lock_wait}(100)";
+
+    related_backlogs: include_str!("related_backlogs.sql");
+
+    /// ($1 connector) → state, or null if the table does not exist.
+    table_state: "SELECT {kafka_table_state}($1) AS state";
+
+    /// ($1 topic) → a row if the outbox has committed records for it.
+    unappended: "SELECT FROM {kafka_outbox_commit} WHERE topic_id = $1 LIMIT 1";
+
+    /// ($1 connector, $2 identities) → their rows.
+    find_keys: "SELECT k.* FROM unnest($2::bytea[]) i(identity), \
+        LATERAL (SELECT * FROM {kafka_resync_key} k WHERE k.connector_id = $1 AND k.identity = i.identity OFFSET 0) k";
+
+    /// ($1 connector, $2 identity, $3 place, $4 rows) → the next rows.
+    list_keys: "SELECT * FROM {kafka_resync_key} WHERE connector_id = $1 AND (identity, place) > ($2, $3) ORDER BY identity, place LIMIT $4";
+
+    /// ($1 connector, and an array for each other column). A settled row is final.
+    store_keys: "INSERT INTO {kafka_resync_key} AS k (connector_id, identity, place, status, partition_id, record_offset, digest, key) \
+        SELECT $1, r.* FROM unnest($2::bytea[], $3::bigint[], $4::\"char\"[], $5::int[], $6::bigint[], $7::bigint[], $8::bytea[]) r \
+        ON CONFLICT (connector_id, identity, place) DO UPDATE \
+          SET status = excluded.status, record_offset = excluded.record_offset, digest = excluded.digest WHERE k.status <> 's'";
+
+    /// ($1 connector, $2 identities, $3 places, $4 whether to include settled rows).
+    delete_keys: "DELETE FROM {kafka_resync_key} WHERE ctid = ANY (ARRAY(SELECT k.ctid FROM unnest($2::bytea[], $3::bigint[]) i(identity, place), \
+        LATERAL (SELECT ctid FROM {kafka_resync_key} k \
+          WHERE k.connector_id = $1 AND k.identity = i.identity AND k.place = i.place AND ($4 OR k.status <> 's') OFFSET 0) k))";
+
+    /// ($1 capture, $2 sum of log start offsets). The sinks that started no later get every row from the topic.
+    complete_sinks: "UPDATE {kafka_connector} SET differences = differences - 'expired', version = DEFAULT \
+        WHERE kind = 'sink' AND topic = (SELECT topic FROM {kafka_connector} WHERE id = $1) \
+          AND differences->'expired' IS NOT NULL AND (state->'start')::bigint <= $2";
 
     /// ($1 group, $2 topic, $3 partitions in ascending order, $4 expected offsets, $5 new offsets). Fails if one differs.
     move_offsets: "WITH moved AS (UPDATE {consumer_offset} SET offset_value = ($5::bigint[])[array_position($3, partition_id)] \

@@ -1,10 +1,10 @@
-//! Lists connectors, and pauses, resumes and removes them.
+//! Lists connectors, and pauses, resumes, resyncs and removes them.
 
 use serde::Serialize;
 use serde_json::Value;
-use sqlx::{Row, postgres::PgRow};
+use sqlx::{Row, postgres::PgRow, types::Json};
 
-use super::handle::Connectors;
+use super::{handle::Connectors, resync::ResyncProgress};
 use crate::error::StoreError;
 
 /// A row of the view `connectors` (docs/connectors.md).
@@ -15,7 +15,7 @@ pub struct ConnectorStatus {
     pub kind: String,
     pub table: String,
     pub topic: String,
-    /// `running`, `snapshot`, `paused`, `failed` or `removing`.
+    /// `running`, `snapshot`, `resync`, `paused`, `failed` or `removing`.
     pub state: String,
     /// A capture's unpublished changes, counted up to a million, or a sink's lag.
     pub backlog: i64,
@@ -30,12 +30,14 @@ pub struct ConnectorStatus {
     pub warning: Option<String>,
     pub role: Option<String>,
     pub options: Value,
+    pub resync: Option<ResyncProgress>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ConnectorCommand {
     Pause,
     Resume { skip_failed: bool },
+    Resync { dry_run: bool },
     Remove { discard_backlog: bool },
 }
 
@@ -58,6 +60,7 @@ impl ConnectorStatus {
             warning: row.try_get("warning")?,
             role: row.try_get("role")?,
             options: row.try_get("options")?,
+            resync: row.try_get::<Option<Json<_>>, _>("resync")?.map(|json| json.0),
         })
     }
 }
@@ -84,6 +87,7 @@ impl Connectors {
         let (verb, flag) = match command {
             ConnectorCommand::Pause => ("pause", false),
             ConnectorCommand::Resume { skip_failed } => ("resume", skip_failed),
+            ConnectorCommand::Resync { dry_run } => ("resync", dry_run),
             ConnectorCommand::Remove { discard_backlog } => ("remove", discard_backlog),
         };
         let mut connection = self.db.acquire_for_coordination().await?;

@@ -1,5 +1,6 @@
 //! The statements that the batches of captures and sinks have in common.
 
+use serde_json::json;
 use sqlx::{Row, postgres::PgRow};
 use uuid::Uuid;
 
@@ -20,13 +21,56 @@ pub struct OutgoingRecord {
 }
 
 /// The counters and the warning of a batch.
+#[derive(Default)]
 pub(super) struct Progress<'p> {
     pub(super) records: usize,
     pub(super) dead_letters: usize,
     pub(super) warning: Option<&'p str>,
 }
 
+impl Connector {
+    /// After the commit of a batch.
+    pub(super) fn set_committed(&mut self, version: Uuid, records: usize) {
+        self.version = version;
+        self.records += records as i64;
+        if self.notes != self.stored_notes {
+            self.stored_notes = self.notes.clone();
+        }
+    }
+}
+
 impl Connectors {
+    /// Commits the connector's notes if they have changed.
+    ///
+    /// # Errors
+    /// [`StoreError::Contended`] if the connector has changed. After any error, load it again.
+    pub async fn save_notes(&self, connector: &mut Connector) -> Result<(), StoreError> {
+        if connector.notes == connector.stored_notes {
+            return Ok(());
+        }
+        let mut connection = self.db.acquire_for_coordination().await?;
+        let encoding = self.db.encoding(&mut connection).await?;
+        let mut transaction = self.db.begin_pipelined(&mut connection).await?;
+        let (advance, version) = self.advance(connector, &Progress::default(), encoding);
+        transaction.push(advance);
+        transaction.commit().await?;
+        connector.set_committed(version, 0);
+        Ok(())
+    }
+
+    /// Calls the connector's own function in a transaction that is rolled back.
+    pub(super) async fn read_as_creator(&self, id: i64, request: &[u8]) -> Result<Vec<Option<String>>, ConnectorError> {
+        let _permit = self.creator_permits.acquire().await;
+        let mut connection = self.db.acquire_for_coordination().await?;
+        let mut transaction = self.db.begin_pipelined(&mut connection).await?;
+        let ticket = self.push_as_creator(&mut transaction, id, request);
+        let results = transaction.flush().await;
+        let rolled_back = transaction.rollback().await;
+        let results = results.inspect_err(|_| connection.close_on_drop()).map_err(StoreError::from)?;
+        rolled_back?;
+        creator_result(&results, ticket)
+    }
+
     /// The first statement of a batch, and the connector's version if the batch commits.
     pub(super) fn advance(&self, connector: &Connector, progress: &Progress<'_>, encoding: Encoding) -> (Bound, Uuid) {
         let version = Uuid::new_v4();
@@ -37,7 +81,8 @@ impl Connectors {
             .bind(connector.recovery_epoch)
             .bind(progress.records as i64)
             .bind(progress.dead_letters as i64)
-            .bind(progress.warning.map(|warning| encoding.stored(warning)));
+            .bind(progress.warning.map(|warning| encoding.stored(warning)))
+            .bind((connector.notes != connector.stored_notes).then(|| json!(connector.notes).to_string()));
         (statement, version)
     }
 
@@ -94,8 +139,10 @@ pub(super) fn creator_result(results: &Results, ticket: Ticket) -> Result<Vec<Op
     };
     let reason = format!("{} (SQLSTATE {code})", row.try_get::<&str, _>("error")?);
     Err(match creator_fault(code) {
-        CreatorFault::Row => ConnectorError::Row { reason, is_conflict: false },
-        CreatorFault::RowConflict => ConnectorError::Row { reason, is_conflict: true },
+        CreatorFault::Row => ConnectorError::Row { reason, is_conflict: false, is_reference: false },
+        CreatorFault::RowConflict => {
+            ConnectorError::Row { reason, is_conflict: true, is_reference: matches!(code, "23001" | "23503") }
+        }
         CreatorFault::Contended => StoreError::Contended(reason).into(),
         CreatorFault::Other => ConnectorError::Failed(reason),
     })

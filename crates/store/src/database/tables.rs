@@ -216,6 +216,9 @@ tables! {
     kafka_change,
     kafka_change_id_seq,
     kafka_table_layout,
+    kafka_table_state,
+    kafka_sink_table,
+    kafka_resync_key,
     kafka_convertible_row,
     kafka_layout_hash,
     kafka_layout_of_table,
@@ -225,6 +228,7 @@ tables! {
     pause_connector,
     resume_connector,
     remove_connector,
+    resync,
 }
 
 impl Tables {

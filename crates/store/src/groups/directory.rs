@@ -40,6 +40,8 @@ pub struct GroupEntry {
     pub uses_functions: bool,
     /// A pgQueue worker wrote the latest heartbeat of one of its registrations.
     pub has_workers: bool,
+    /// A sink has its name.
+    pub is_sink: bool,
     /// The age of its latest heartbeat. Running readers send one about every minute.
     pub idle_for: Option<Duration>,
 }
@@ -54,6 +56,7 @@ impl GroupEntry {
             has_kafka_offsets: row.try_get("has_kafka_offsets")?,
             uses_functions: row.try_get("uses_functions")?,
             has_workers: row.try_get("has_workers")?,
+            is_sink: row.try_get("is_sink")?,
             idle_for: idle_seconds.map(|seconds| Duration::try_from_secs_f64(seconds).unwrap_or_default()),
         })
     }

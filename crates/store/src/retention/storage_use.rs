@@ -74,6 +74,7 @@ impl Retention {
             &tables.kafka_outbox_commit,
             &tables.kafka_job,
             &tables.kafka_change,
+            &tables.kafka_resync_key,
         ];
         let names = names.map(String::as_str).join(", ");
         let mut connection = self.db.connect_alone().await?;

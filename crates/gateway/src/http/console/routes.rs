@@ -74,6 +74,7 @@ pub(super) fn router(console: &Arc<Console>) -> Router<Arc<Console>> {
         .route("/connector", on(Method::DELETE, connectors::remove))
         .route("/connector/pause", on(Method::POST, connectors::pause))
         .route("/connector/resume", on(Method::POST, connectors::resume))
+        .route("/connector/resync", on(Method::POST, connectors::resync))
         .route("/transactions/abort", on(Method::POST, transactions::abort))
         .route("/user", on(Method::PUT, security::set_user))
         .route("/user", on(Method::DELETE, security::delete_user))

@@ -26,6 +26,9 @@ async fn every_type_reaches_a_sink_in_every_format() {
         test.sql.run(change).await;
         test.sql.settle().await;
         for format in formats {
+            if change.is_empty() {
+                assert_eq!(test.sql.resync(&format!("public.typed-to-{format}"), true).await, "0 0 0 0", "{format}");
+            }
             // Debezium converts a time with a zone to UTC.
             let view = |table: &str| {
                 format!(

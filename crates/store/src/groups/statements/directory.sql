@@ -16,6 +16,7 @@ SELECT g.name,
        coalesce(array_agg(DISTINCT t.topic_name) FILTER (WHERE t.id IS NOT NULL), '{}') AS topics,
        coalesce(array_agg(DISTINCT t.topic_name) FILTER (WHERE g.is_queue), '{}') AS queue_topics,
        bool_or(g.is_kafka) AS has_kafka_offsets, bool_or(g.uses_functions) AS uses_functions, bool_or(g.is_worker) AS has_workers,
+       g.name IN (SELECT c.name FROM {kafka_connector} c WHERE c.kind = 'sink') AS is_sink,
        extract(epoch FROM now() - max(g.heartbeat_at) FILTER (WHERE isfinite(g.heartbeat_at)))::float8 AS idle_seconds
   FROM (SELECT * FROM traces WHERE $1::text IS NULL UNION ALL SELECT * FROM traces WHERE name = $1 OFFSET 0) g
   LEFT JOIN {topic} t ON t.id = g.topic_id

@@ -60,7 +60,7 @@ static PGQUEUE_DATAHUB: Script = script!("V001__pgqueue.datahub.sql");
 pub(super) static FIRST: [&Script; 2] = [&PGQUEUE_LEAN, &PGQUEUE_DATAHUB];
 
 /// Applied once each, in this order, after the pgQueue tables are there.
-pub(super) static VERSIONED: [Script; 38] = [
+pub(super) static VERSIONED: [Script; 39] = [
     script!("V002__gateway.sql"),
     script!("V003__groups.sql"),
     script!("V004__kafka_partition_lease.sql"),
@@ -99,10 +99,11 @@ pub(super) static VERSIONED: [Script; 38] = [
     script!("V037__connectors.sql"),
     script!("V038__maintenance_state.sql"),
     script!("V039__capture_safety.sql"),
+    script!("V040__resync.sql"),
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 76] = [
+pub(super) static REPEATABLE: [Script; 77] = [
     script!("log", "R__functions.sql"),
     script!("log", "R__kafka_segments.sql"),
     script!("log", "R__kafka_transactions.sql"),
@@ -173,6 +174,7 @@ pub(super) static REPEATABLE: [Script; 76] = [
     script!("connectors", "R__stage_changes.sql"),
     script!("connectors", "R__run_as_creator.sql"),
     script!("connectors", "R__connector_views.sql"),
+    script!("connectors", "R__table_state.sql"),
     script!("connectors", "R__capture_triggers.sql"),
     script!("connectors", "R__register_connector.sql"),
     script!("api", "R__connectors.sql"),
@@ -182,7 +184,7 @@ pub(super) static REPEATABLE: [Script; 76] = [
 ];
 
 /// Of the texts of [`REPEATABLE`], raised with each change, by which gateways of two versions at one database know whose are newer.
-const REVISION: u32 = 20;
+const REVISION: u32 = 21;
 
 /// What the ledger calls a revision. Like that of a numbered script, a name that a gateway does not know is of a newer one.
 const REVISION_NAME: &str = "V_functions_";
@@ -289,7 +291,7 @@ mod tests {
     fn a_change_of_the_functions_is_another_revision() {
         let all: String = REPEATABLE.iter().map(Script::checksum).collect();
         let now = Sha256::digest(all).iter().take(8).map(|byte| format!("{byte:02x}")).collect::<String>();
-        assert_eq!((REVISION, now.as_str()), (20, "10d8b8a0948e0343"), "raise REVISION, and put both here");
+        assert_eq!((REVISION, now.as_str()), (21, "ccd8bc0e0f7cad2e"), "raise REVISION, and put both here");
     }
 
     #[test]

@@ -51,6 +51,23 @@ pub(super) async fn resume(
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Resync {
+    #[serde(default)]
+    dry_run: bool,
+}
+
+pub(super) async fn resync(
+    Extension(user): Extension<User>,
+    Params(Name { name }): Params<Name>,
+    Body(Resync { dry_run }): Body<Resync>,
+) -> Result<StatusCode> {
+    user.audit(format!("connector {name} with dry_run={dry_run}"));
+    connectors::change(user.caller(), &name, ConnectorCommand::Resync { dry_run }).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+#[derive(Deserialize)]
 pub(super) struct Removal {
     name: String,
     #[serde(default)]

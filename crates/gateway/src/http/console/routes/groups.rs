@@ -50,6 +50,7 @@ fn summary_json(group: &GroupDetails, progress: &Progress) -> Value {
         GroupKind::Kafka(group_type) => group_type.name().to_lowercase(),
         GroupKind::Sql => "sql".to_owned(),
         GroupKind::PgQueue => "pgqueue".to_owned(),
+        GroupKind::Sink => "sink".to_owned(),
     };
     json!({
         "name": group.entry.name,
@@ -59,11 +60,11 @@ fn summary_json(group: &GroupDetails, progress: &Progress) -> Value {
         "topics": group.entry.topics,
         "lag_records": group.lag.iter().map(Lag::records).fold(0, i64::saturating_add).to_string(),
         "lag_seconds": group.lag.iter().filter_map(|lag| lag.unread_for).max().map(|age| age.as_secs_f64()),
-        "problems": Value::from_iter(group.problems(progress).iter().map(|(problem, partitions)| problem_json(*problem, partitions))),
+        "problems": Value::from_iter(group.problems(progress).iter().map(|(problem, partitions)| problem_json(*problem, partitions, group.kind))),
     })
 }
 
-fn problem_json(problem: Problem, partitions: &[&Lag]) -> Value {
+fn problem_json(problem: Problem, partitions: &[&Lag], group: GroupKind) -> Value {
     let names =
         partitions.iter().take(MAX_NAMED_PARTITIONS).map(|lag| format!("{}-{}", lag.topic, lag.partition.partition_id));
     let mut names = Vec::from_iter(names).join(", ");
@@ -80,8 +81,9 @@ fn problem_json(problem: Problem, partitions: &[&Lag]) -> Value {
         Problem::NoProgress => (
             "no_progress",
             format!(
-                "The committed offset has not advanced for {} minutes in {names}, although records are waiting. Check the consumer's log.",
-                STALLED_AFTER.as_secs() / 60
+                "The committed offset has not advanced for {} minutes in {names}, although records are waiting. Check {}.",
+                STALLED_AFTER.as_secs() / 60,
+                if group == GroupKind::Sink { "the sink on the Connectors page" } else { "the consumer's log" }
             ),
         ),
         Problem::SkipsBatches => (

@@ -8,17 +8,23 @@ const MAX_DECOMPRESSED_BYTES: usize = 256 << 20;
 const MAX_UNPACKED_BYTES: usize = 4 << 20;
 
 #[derive(Debug, Default)]
-pub(super) struct Record {
-    pub(super) partition: i32,
-    pub(super) offset: i64,
-    pub(super) timestamp: i64,
-    pub(super) key: Option<Vec<u8>>,
-    pub(super) value: Option<Vec<u8>>,
-    pub(super) headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+pub(crate) struct Record {
+    pub(crate) partition: i32,
+    pub(crate) offset: i64,
+    pub(crate) timestamp: i64,
+    pub(crate) key: Option<Vec<u8>>,
+    pub(crate) value: Option<Vec<u8>>,
+    pub(crate) headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+}
+
+impl Record {
+    pub(crate) fn has_header(&self, name: &[u8], value: &[u8]) -> bool {
+        self.headers.iter().any(|header| header.0 == name && header.1.as_deref() == Some(value))
+    }
 }
 
 /// The records from `offset` on, and the offset that follows them and any gap.
-pub(super) fn unpack(mut batches: &[u8], partition: i32, offset: i64) -> Result<(Vec<Record>, i64), BatchError> {
+pub(crate) fn unpack(mut batches: &[u8], partition: i32, offset: i64) -> Result<(Vec<Record>, i64), BatchError> {
     let (mut records, mut next_offset, mut bytes) = (Vec::new(), offset, 0);
     while !batches.is_empty() && bytes < MAX_UNPACKED_BYTES {
         let batch;
