@@ -92,6 +92,20 @@ def pgbench_tps(database: Database, is_captured: bool, seconds: int) -> float:
     return float(re.findall(r"tps = ([0-9.]+)", output)[0])
 
 
+def resync_rows_per_s(database: Database, rows: int) -> float:
+    """One row in a thousand has changed, and as many are deleted, while the capture's triggers were disabled."""
+    database.wait_until_idle()
+    database.run("ALTER TABLE orders DISABLE TRIGGER USER; UPDATE orders SET status = 'lost' WHERE id % 1000 = 1; "
+                 "DELETE FROM orders WHERE id % 1000 = 0; SELECT queue.capture('orders', topic, snapshot => false) FROM queue.connectors")
+    started = time.perf_counter()
+    database.run("SELECT queue.resync(name) FROM queue.connectors")
+    database.wait_until_idle()
+    result = json.loads(database.run("SELECT resync FROM queue.connectors"))
+    if (result["missing"], result["changed"], result["extra"]) != (0, rows // 1000, rows // 1000):
+        raise RuntimeError(f"the resync found other differences: {result}")
+    return rows / (time.perf_counter() - started)
+
+
 def sink_rows_per_s(database: Database, rows: int) -> float:
     """From the sink's first commit to its last, which leaves out the second in which a gateway notices it."""
     database.run("CREATE TABLE copy (LIKE orders INCLUDING INDEXES)", insert(rows),

@@ -78,8 +78,9 @@ class Connectors(Load):
         rows = sizes.snapshot_rows if lane == SNAPSHOT else sizes.large_transaction_rows
         database.run(*([table_copy.insert(rows), capture] if lane == SNAPSHOT else [capture, table_copy.insert(rows)]))
         rate = table_copy.rate_until(lambda: gateway.records(topic, PARTITIONS), rows, interval=0.5)
+        resync = {"resync_rows_per_s": table_copy.resync_rows_per_s(database, rows)} if lane == SNAPSHOT else {}
         peak = re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{gateway.pid}/status").read_text())[0]
-        return {"rows": rows, "records_per_s": rate, "peak_mb": int(peak) * 1024 / 1e6}
+        return {"rows": rows, "records_per_s": rate, "peak_mb": int(peak) * 1024 / 1e6, **resync}
 
     def rows(self, found: Found) -> list[Row]:
         def against(title: str, metric: str, lane: str, base: str, limit: float, at_least: bool, base_title: str, unit: str) -> Row:

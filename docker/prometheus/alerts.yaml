@@ -140,10 +140,10 @@ groups:
         expr: max by (job, connector, kind) (pgqueue_gateway_connector_warning) == 1
         labels: {severity: warning}
         annotations:
-          summary: "The table and the topic of {{ $labels.kind }} {{ $labels.connector }} may differ"
+          summary: "The copy of {{ $labels.kind }} {{ $labels.connector }} may differ from its source"
           description: >-
-            A table was truncated, a chosen column is missing, or retention deleted unread records. Run pgqueue-gateway
-            connectors list to see the warning, and pgqueue-gateway connectors resume to clear it.
+            A change gave no events, retention deleted unread records, or a constraint can stall a sink. Run pgqueue-gateway
+            connectors list to see the warning and its remedy, which is usually pgqueue-gateway connectors resync.
 
       - alert: GroupPastTheEnd
         expr: kafka_consumergroup_ahead > 0
