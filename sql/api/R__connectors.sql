@@ -171,11 +171,16 @@ SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     connector CONSTANT __SCHEMA__.__PREFIX___kafka_connector := __SCHEMA__.__PREFIX___kafka_lock_connector(name);
+    is_skipped boolean;
 BEGIN
     IF skip_failed THEN
         DELETE FROM __SCHEMA__.__PREFIX___kafka_change s WHERE s.connector_id = connector.id AND s.error IS NOT NULL;
+        is_skipped := FOUND;
         UPDATE __SCHEMA__.__PREFIX___consumer_offset o SET offset_value = o.offset_value + 1
          WHERE o.consumer_group = connector.name AND o.topic_id = connector.topic_id AND o.offset_value = (connector.stopped_at->>o.partition_id::text)::bigint;
+        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET differences = c.differences || '{"skipped": "failed changes or records were skipped"}'
+         WHERE c.id = connector.id AND (is_skipped OR connector.stopped_at <> '{}'
+               AND EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_connector s WHERE s.kind = 'capture' AND s.topic = c.topic));
     END IF;
     -- A partition count of 0 lets the sink create offsets that were deleted.
     UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET is_paused = false, error = NULL, warning = NULL, stopped_at = NULL, partition_count = 0 WHERE c.id = connector.id;
@@ -212,7 +217,7 @@ BEGIN
         WHEN connector.is_paused THEN 'it is paused; resume it first'
         WHEN capture.id IS NULL OR capture.is_removed THEN 'its topic has no capture; to write the records again, reset the offsets of its group'
         WHEN cardinality(captures) > 1 THEN 'its topic has several captures, and the records do not show which keys belong to each'
-        WHEN __SCHEMA__.__PREFIX___kafka_table_state(capture.id)->'key' = '[]' THEN 'the captured table has no primary key'
+        WHEN __SCHEMA__.__PREFIX___kafka_table_state(capture.id)->'key' = '[]' THEN 'the captured table has no primary key, or a deferrable one'
         WHEN connector.options ?| '{key_column, value_column}' OR (SELECT s.key IS NULL FROM __SCHEMA__.__PREFIX___kafka_sink_table s WHERE s.id = connector.id)
             THEN 'its table is not a copy with the primary key of the captured table'
         ELSE (SELECT 'the capture has failed: ' || c.error FROM __SCHEMA__.__PREFIX___connectors c WHERE c.name = capture.name) END;

@@ -48,9 +48,10 @@ SELECT c.id FROM __SCHEMA__.__PREFIX___kafka_connector c JOIN __SCHEMA__.__PREFI
         WHERE f.proname = ('__PREFIX___trigger_' || c.id)::name);
 
 -- step: the tables whose constraints apply to a sink
--- These are its table with the partitions and ancestors. key is NULL if the sink only inserts.
+-- These are its table with the partitions and ancestors. key is NULL if the sink only inserts. spelled_key has its columns in which
+-- different texts can be equal.
 CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___kafka_sink_table AS
-SELECT c.id, c.topic, a.table_id, t.members, t.key
+SELECT c.id, c.topic, a.table_id, t.members, t.key, t.spelled_key
   FROM __SCHEMA__.__PREFIX___kafka_connector c JOIN __SCHEMA__.__PREFIX___kafka_connector_access a ON a.id = c.id CROSS JOIN LATERAL (SELECT ARRAY(
            WITH RECURSIVE tree(id, is_below) AS (
                SELECT a.table_id, unnest('{true,false}'::boolean[])
@@ -58,7 +59,10 @@ SELECT c.id, c.topic, a.table_id, t.members, t.key
                          SELECT * FROM pg_inherits i WHERE t.is_below AND i.inhparent = t.id UNION ALL SELECT * FROM pg_inherits i WHERE NOT t.is_below AND i.inhrelid = t.id) i)
            SELECT DISTINCT t.id FROM tree t) AS members,
        (SELECT array_agg(k.attname::text) FROM pg_constraint p JOIN pg_attribute k ON k.attrelid = p.conrelid AND k.attnum = ANY (p.conkey)
-         WHERE p.conrelid = a.table_id AND p.contype = 'p' HAVING bool_or(k.attname = c.options->>'offset_column') IS NOT TRUE) AS key OFFSET 0) t
+         WHERE p.conrelid = a.table_id AND p.contype = 'p' HAVING bool_or(k.attname = c.options->>'offset_column') IS NOT TRUE) AS key,
+       ARRAY(SELECT k.attname::text FROM pg_constraint p JOIN pg_attribute k ON k.attrelid = p.conrelid AND k.attnum = ANY (p.conkey) JOIN pg_type y ON y.oid = k.atttypid
+              WHERE p.conrelid = a.table_id AND p.contype = 'p' AND (EXISTS (SELECT FROM pg_type b WHERE b.oid IN (y.oid, y.typbasetype) AND b.typname = 'citext')
+                    OR EXISTS (SELECT FROM pg_collation l WHERE l.oid = k.attcollation AND NOT l.collisdeterministic))) AS spelled_key OFFSET 0) t
  WHERE c.kind = 'sink';
 
 -- step: the constraints that depend on the order of a sink's records
@@ -100,6 +104,12 @@ SELECT s.id, w.message
         WHERE source.kind = 'capture' AND source.topic = s.topic AND s.key IS NOT NULL AND c.options->>'key_column' = ANY (s.key) IS NOT TRUE
           AND lower(translate(k->>0, '_-. ', '')) NOT IN (SELECT lower(translate(unnest(s.key), '_-. ', ''))) HAVING count(*) > 0
        UNION ALL
+       SELECT format('equal values of key column %s can be spelled differently and then be in different partitions, so rows can be lost; use a topic with one partition', min(k.attname))
+         FROM __SCHEMA__.__PREFIX___topic t, pg_attribute k
+        WHERE t.topic_name = s.topic AND t.partition_count > 1 AND k.attrelid = s.table_id AND k.attname = ANY (s.key) AND (k.attname = ANY (s.spelled_key)
+              OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_connector source WHERE source.kind = 'capture' AND source.topic = s.topic AND source.options->>'format' = 'json'
+                            AND source.state->'table'->'key' @> jsonb_build_array(jsonb_build_array(k.attname, 'numeric')))) HAVING count(*) > 0
+       UNION ALL
        SELECT format('the records no longer have a field for column %s, which keeps its old values; rename or drop it as in the source, or set partial_updates',
                      string_agg(quote_ident(a.attname), ', ' ORDER BY a.attnum))
          FROM pg_attribute a WHERE a.attrelid = s.table_id AND c.state->'stale_columns' ? a.attname HAVING count(*) > 0
@@ -127,7 +137,10 @@ SELECT c.name, c.kind, a.table_name AS "table", c.topic,
                   FROM __SCHEMA__.__PREFIX___kafka_connector s WHERE s.kind = 'capture' AND s.topic = c.topic HAVING count(*) = 1 AND bool_and(s.state->'table'->'key' <> '[]')),
                 'check the copy, and call __PREFIX___resume_connector to dismiss this warning') END,
            c.warning,
-           CASE WHEN c.kind = 'sink' THEN (SELECT string_agg(w.message, '; ') FROM __SCHEMA__.__PREFIX___kafka_sink_warning w WHERE w.id = c.id) END), '') AS warning,
+           CASE WHEN c.kind = 'sink' THEN (SELECT string_agg(w.message, '; ') FROM __SCHEMA__.__PREFIX___kafka_sink_warning w WHERE w.id = c.id)
+                WHEN c.options->>'format' <> 'json' THEN (
+                SELECT format('different values of key column %s can give the same record key; use the format json', k->>0)
+                  FROM jsonb_array_elements(c.state->'table'->'key') k WHERE k->>1 ~ '^(interval|bit varying|time(\(.\))? with time zone)' LIMIT 1) END), '') COLLATE "default" AS warning,
        a.role_id::regrole::text AS role, c.options, c.created_at, c.resync
   FROM __SCHEMA__.__PREFIX___kafka_connector c
   JOIN __SCHEMA__.__PREFIX___kafka_connector_access a ON a.id = c.id

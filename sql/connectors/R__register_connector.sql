@@ -224,8 +224,8 @@ BEGIN
         UPDATE __SCHEMA__.__PREFIX___kafka_connector c
            SET state = jsonb_build_object('table', NULL, 'start', (
                    SELECT sum(b.log_start_seq - 1) FROM __SCHEMA__.__PREFIX___topic t JOIN __SCHEMA__.__PREFIX___kafka_log_bounds b ON b.topic_id = t.id WHERE t.topic_name = $4)),
-               differences = CASE WHEN is_reused AND layout->'key' <> '[]' AND $5->'snapshot' = 'true'
-                   THEN '{"topic": "the topic had records before the snapshot, which publishes no deletes"}' ELSE c.differences END
+               differences = CASE WHEN is_reused AND layout->'key' <> '[]'
+                   THEN '{"topic": "the topic has records from before the capture, which can be outdated"}' ELSE c.differences END
          WHERE c.id = connector.id;
     END IF;
     IF layout->'key' = '[]' AND (SELECT (__SCHEMA__.__PREFIX___kafka_topic_defaults() || t.kafka_config)->>'cleanup.policy' LIKE '%compact%' FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = topic) THEN
@@ -236,6 +236,9 @@ BEGIN
     needs_triggers := EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_broken_capture b WHERE b.id = connector.id) OR connector.missed_change <> missed;
     needs_rows := false;
     UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET missed_change = missed WHERE c.id = connector.id;
+    -- A restore of the gateway's schema alone drops the triggers, and takes the topic back behind its sinks' tables.
+    UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET differences = c.differences || '{"topic": "the topic lacks the changes from the time without triggers"}'
+     WHERE c.id = connector.id AND c.records > 0 AND __SCHEMA__.__PREFIX___kafka_table_state(c.id)->'members'->relation::oid::text->'triggers' = 'null' AND needs_triggers;
     -- Changes may have been missed while the triggers were not in place.
     IF options->'snapshot' = 'false' THEN
         UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET snapshot_position = NULL WHERE c.id = connector.id;

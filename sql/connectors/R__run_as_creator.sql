@@ -160,7 +160,7 @@ $$;
 
 -- step: writing a batch of a sink
 -- Each step of request has an action, the columns that its rows have, the columns to update, and the rows as arrays of texts. The
--- table's triggers run with the search_path of the sink's creator.
+-- table's triggers run with the search_path of the sink's creator. A delete must have the stored text of the columns in spelled_key.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_write_rows(target regclass, request jsonb)
 RETURNS void
 LANGUAGE plpgsql VOLATILE
@@ -200,7 +200,8 @@ BEGIN
             EXECUTE format('UPDATE %s t SET %s FROM %s WHERE %s', target, updates, source, matches) USING step->'rows';
         END IF;
         EXECUTE CASE step->>'action'
-            WHEN 'delete' THEN format('DELETE FROM %s t USING %s WHERE %s', target, source, matches)
+            WHEN 'delete' THEN format('DELETE FROM %s t USING %s WHERE %s', target, source, matches) || concat((
+                SELECT string_agg(format(' AND t.%1$I::text COLLATE "C" = v.%1$I::text', k), '') FROM jsonb_array_elements_text(request->'spelled_key') k))
             -- These rows lack a required column, so the table rejects those that it does not have.
             WHEN 'update' THEN format('%s WHERE NOT EXISTS (SELECT FROM %s t WHERE %s)', inserts, target, matches)
             ELSE concat(inserts, CASE WHEN matches IS NOT NULL THEN

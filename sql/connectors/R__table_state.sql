@@ -19,7 +19,8 @@ BEGIN
     IF relation IS NULL THEN
         RETURN NULL;
     ELSIF (SELECT c.kind = 'sink' FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.id = connector) THEN
-        RETURN state;
+        RETURN state || jsonb_build_object('columns', (SELECT jsonb_object_agg(a.attname, a.attnum) FROM pg_attribute a
+                                                        WHERE a.attrelid = relation AND a.attnum > 0 AND NOT a.attisdropped));
     END IF;
     members := ARRAY(WITH RECURSIVE tree(id) AS (SELECT relation UNION ALL SELECT i.inhrelid FROM tree JOIN pg_inherits i ON i.inhparent = tree.id) TABLE tree);
     RETURN state || jsonb_build_object(
@@ -36,9 +37,12 @@ BEGIN
                        SELECT m.attname FROM pg_attribute m WHERE m.attrelid = ANY (members) AND m.attnum > 0 AND m.atthasmissing)))), '{}')
               FROM pg_attribute a WHERE a.attrelid = relation AND a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated <> 'v'),
         'labels', (
-            SELECT coalesce(jsonb_object_agg(e.oid::text, e.enumlabel), '{}') FROM pg_enum e WHERE e.enumtypid = ANY (ARRAY(
-                   SELECT unnest(ARRAY[t.oid, t.typelem, t.typbasetype]) FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
-                    WHERE a.attrelid = relation AND a.atttypid >= 16384))),
+            SELECT coalesce(jsonb_object_agg(l.id::text, l.label), '{}')
+              FROM pg_attribute a JOIN pg_type y ON y.oid = a.atttypid JOIN pg_type t ON t.oid = ANY (ARRAY[y.oid, y.typelem, y.typbasetype]), LATERAL (
+                   SELECT e.oid, e.enumlabel::text FROM pg_enum e WHERE e.enumtypid = t.oid
+                   UNION ALL SELECT t.oid, string_agg(f.attnum::text, ' ' ORDER BY f.attnum) FROM pg_attribute f
+                              WHERE f.attrelid = t.typrelid AND f.attnum > 0 AND NOT f.attisdropped HAVING count(*) > 0) l(id, label)
+             WHERE a.attrelid = relation AND a.atttypid >= 16384),
         -- The triggers of earlier releases depend on the row type, and a gateway replaces them without missing a change.
         'members', (
             SELECT jsonb_object_agg(c.oid::text, jsonb_build_object('file', c.relfilenode::bigint, 'triggers', (

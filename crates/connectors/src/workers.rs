@@ -7,14 +7,15 @@ use std::{
 };
 
 use registry::Registry;
-use store::{Backoff, Connector, ConnectorError, Store, StoreError, Topic};
+use store::{Backoff, Connector, ConnectorError, Store, StoreError, Topic, TopicRef};
 use tokio::{task::JoinHandle, time::sleep};
 use tracing::{debug, info, warn};
 
-use crate::{capture, sink};
+use crate::{capture, differences::InspectionTimer, sink};
 
 pub(crate) const FIRST_RETRY: Duration = Duration::from_millis(100);
 pub(crate) const LONGEST_RETRY: Duration = Duration::from_secs(4);
+const PAUSED_POLL: Duration = Duration::from_millis(500);
 
 /// A lock timeout or a similar error is reported when it has recurred for several seconds.
 const MAX_UNREPORTED_FAILURES: u32 = 6;
@@ -73,15 +74,25 @@ impl Workers {
 }
 
 impl Context {
-    /// Ends when the connector is paused or removed.
+    /// Ends when the connector is removed, or is a paused sink.
     async fn run(self, id: i64, name: String) {
         info!(connector = name, "connector started");
         let (mut backoff, mut failures) = (Backoff::new(FIRST_RETRY, LONGEST_RETRY), 0);
+        let mut inspections = InspectionTimer::default();
         loop {
             let started = tokio::time::Instant::now();
             let error = match self.store.connectors.load(id).await {
                 Ok(Some(connector)) if !connector.is_paused => {
                     Box::pin(self.run_until_error(connector, failures)).await
+                }
+                Ok(Some(mut capture)) if !capture.is_sink => {
+                    if inspections.is_due() {
+                        // The next inspection is a retry.
+                        let _ = Box::pin(capture::inspect_paused(&self, &mut capture)).await;
+                        inspections.finish(started);
+                    }
+                    sleep(PAUSED_POLL).await;
+                    continue;
                 }
                 Ok(_) => return,
                 Err(error) => error.into(),
@@ -96,6 +107,10 @@ impl Context {
     }
 
     async fn run_until_error(&self, mut connector: Connector, earlier_failures: u32) -> ConnectorError {
+        // The call that created the connector may have set the topic's partitioner.
+        if let Err(error) = self.store.catalog.refresh(&[TopicRef::Name(&connector.topic)]).await {
+            return error.into();
+        }
         let Err(error) = match connector.denial.clone() {
             Some(denial) => Err(ConnectorError::Failed(denial)),
             None if connector.is_sink => Box::pin(sink::run(self, &mut connector)).await,

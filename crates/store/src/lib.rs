@@ -49,7 +49,7 @@ pub use config::{
 };
 pub use connectors::{
     Change, ChangeCursor, Changes, Chunk, Connector, ConnectorCommand, ConnectorError, ConnectorStatus, Connectors,
-    KeyChanges, KeyId, KeyStatus, Notes, OutgoingRecord, Publication, RelatedBacklogs, ResyncKey, ResyncPhase,
+    KeyChanges, KeyId, KeyStatus, Notes, OutgoingRecord, Publication, RelatedBacklogs, Repair, ResyncKey, ResyncPhase,
     ResyncProgress, SinkBatch, SinkOffsets, SinkTable, SnapshotProgress, TriggerProblem,
 };
 pub use contention::{TableSpace, WriteLimits};

@@ -43,7 +43,7 @@ pub(super) struct TableState {
     /// Names and types.
     key: Vec<(String, String)>,
     columns: BTreeMap<String, Column>,
-    /// The labels of enum types, by OID.
+    /// The labels of enum types and the attributes of composite types, by OID.
     labels: BTreeMap<String, String>,
     /// The table and its partitions, by OID.
     members: BTreeMap<String, Member>,
@@ -73,6 +73,13 @@ struct Placement {
 }
 
 type Differences = BTreeMap<&'static str, String>;
+
+/// A partition can be created, filled and dropped during a pause, which leaves no trace in the catalog.
+pub(crate) async fn inspect_paused(context: &Context, capture: &mut Connector) -> Result<()> {
+    let (mut state, options): (State, _) = (parse(&capture.notes.state, "state")?, parse(&capture.options, "options")?);
+    state.inspect(context, capture, &options).await?;
+    Ok(context.store.connectors.save_notes(capture).await?)
+}
 
 impl State {
     pub(super) fn store(&self, connector: &mut Connector) {
@@ -179,7 +186,7 @@ impl State {
             found.insert("rows", format!("column {name} {event}, which publishes no events for existing rows"));
         }
         if old.labels.iter().any(|(id, label)| new.labels.get(id).is_some_and(|new| new != label)) {
-            found.insert("rows", "an enum value was renamed, which publishes no events for existing rows".to_owned());
+            found.insert("rows", "an enum value was renamed or a composite type was altered, which publishes no events for existing rows".to_owned());
         }
     }
 }
@@ -197,37 +204,46 @@ async fn compare_members(
     }
     let is_altered =
         new.columns.iter().any(|(name, new)| old.columns.get(name).is_none_or(|old| old.version != new.version));
-    let is_partitioned = new.members.len() > 1;
     for (id, member) in &new.members {
         let previous = old.members.get(id);
-        let reason = match previous {
-            Some(old) if old.triggers.is_some() && old.triggers != member.triggers => {
-                found.insert(
-                    "triggers",
-                    "the capture's triggers were disabled or replaced, so changes may be missing".to_owned(),
-                );
-                continue;
-            }
-            Some(old) if is_partitioned && old.file != member.file && !is_altered && new.has_events => {
-                "a partition was truncated, which publishes no deletes"
-            }
-            None if member.file != 0 => "a partition was attached with its rows, which publishes no events",
-            _ => continue,
-        };
-        match context.store.connectors.partition_differs(connector, id, previous.is_none()).await {
-            Ok(false) => {}
-            Err(ConnectorError::Store(error)) if error.is_contended() => return Ok(false),
-            Err(error @ ConnectorError::Store(_)) => return Err(error),
-            Ok(true) => drop(found.insert("partition", reason.to_owned())),
-            Err(error) => {
-                drop(found.insert("partition", format!("cannot check a new or rewritten partition: {error}")))
-            }
+        if previous.is_some_and(|old| old.triggers.is_some() && old.triggers != member.triggers) {
+            found.insert(
+                "triggers",
+                "the capture's triggers were disabled or replaced, so changes may be missing".to_owned(),
+            );
+            continue;
+        }
+        // A table's first file has its OID.
+        let has_new_file = previous.map_or_else(|| member.file.to_string() != *id, |old| old.file != member.file);
+        let probes = [
+            (true, previous.is_none(), "a partition was attached with its rows, which publishes no events"),
+            (
+                false,
+                has_new_file && !is_altered && new.has_events,
+                "a partition was truncated, which publishes no deletes",
+            ),
+        ];
+        for (is_new, _, reason) in
+            probes.into_iter().filter(|(_, applies, _)| *applies && member.file != 0 && new.is_partitioned())
+        {
+            let reason = match context.store.connectors.partition_differs(connector, id, is_new).await {
+                Ok(false) => continue,
+                Ok(true) => reason.to_owned(),
+                Err(ConnectorError::Store(error)) if error.is_contended() => return Ok(false),
+                Err(error @ ConnectorError::Store(_)) => return Err(error),
+                Err(error) => format!("cannot check a new or rewritten partition: {error}"),
+            };
+            found.entry("partition").or_insert(reason);
         }
     }
     Ok(true)
 }
 
 impl TableState {
+    fn is_partitioned(&self) -> bool {
+        self.members.get(&self.id.to_string()).is_some_and(|table| table.file == 0)
+    }
+
     fn key_names(&self) -> Vec<String> {
         self.key.iter().map(|(name, _)| name.clone()).collect()
     }

@@ -10,4 +10,5 @@ mod schema;
 mod summary;
 
 pub(crate) use batch::max_row_bytes;
+pub(crate) use inspection::inspect_paused;
 pub(crate) use publisher::{records_of_chunk, run};

@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use serde_json::json;
 use store::{
     Chunk, Connector, Isolation, KeyId, KeyStatus, Offset, OutgoingRecord, PartitionKey, Publication, ReadError,
-    ReadLimit, ResyncKey, ResyncPhase, Topic,
+    ReadLimit, Repair, ResyncKey, ResyncPhase, Topic,
 };
 
 use super::{
@@ -264,12 +264,14 @@ impl Step<'_> {
     }
 
     async fn finish(&mut self) -> Result<()> {
+        let (start, differences) = (self.resync.position.start, &self.connector.notes.differences);
+        let may_lack_deletes = differences.contains_key("topic") || !differences.is_empty() && start > self.state.start;
         if !self.delete_page().await? && self.resync.finish(self.connector) {
-            self.state.start = self.resync.position.start;
+            self.state.start = start;
             self.state.former_keys.clear();
             self.state.dropped_columns.clear();
             self.state.store(self.connector);
-            self.publication.complete_from = Some(self.state.start);
+            self.publication.repair = Some(Repair { start, may_lack_deletes });
         }
         Ok(())
     }

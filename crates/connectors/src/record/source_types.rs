@@ -103,6 +103,13 @@ impl<'s> AvroNames<'s> {
         if schema.is_array() {
             let mut branches =
                 list(schema).filter(|branch| *branch != "null").map(|branch| self.type_of(of.inner(branch)));
+            let mut others = list(schema).filter(|branch| *branch != "null" && *branch != "string");
+            // A string cannot be taken for the number of a time.
+            if let (Some(only), None) = (others.next().and_then(|branch| self.type_of(of.inner(branch))), others.next())
+                && only.kind.is_temporal()
+            {
+                return Some(only);
+            }
             let first = branches.next()?;
             return first.filter(|_| branches.all(|other| other == first));
         }

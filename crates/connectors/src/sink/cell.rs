@@ -79,8 +79,6 @@ impl Conversion {
     pub(super) fn assumed_format(self, json: &str, is_envelope: bool) -> Option<Format> {
         let mut items = json.split([',', '[', ']', '"']).map(str::trim).filter(|item| !item.is_empty());
         match self.target.kind {
-            Kind::Bytes if self.source.is_some() => None,
-            Kind::Bytes => (!self.is_debezium && json.len() <= 10).then_some(Format::Base64 { scale: None }),
             Kind::Interval => Some(Format::PerSecond(1)),
             kind if kind.is_number() && !is_envelope => items.all(is_number).then_some(Format::Text),
             Kind::Decimal { .. } | Kind::Money => (!items.any(is_number)).then_some(Format::Base64 { scale: None }),
@@ -126,7 +124,7 @@ impl Conversion {
             b'{' => self.object(json).ok_or(INVALID),
             b't' | b'f' if matches!(target, Kind::Bits { .. }) => Ok(u8::from(json == "true").to_string()),
             b't' | b'f' | b'[' => Ok(json.to_owned()),
-            _ if target.is_number() => Ok(number_text(json, target)),
+            _ if target.is_number() => number_text(json, target),
             _ => self.number(json),
         }
     }
@@ -210,17 +208,19 @@ impl Conversion {
             (None, None) if is_untyped && (self.is_debezium || !is_number(text)) && can_be_base64() => {
                 Err(NO_DECIMAL_FORMAT)
             }
-            _ => Ok(match text {
-                "POSITIVE_INFINITY" => "Infinity".to_owned(),
-                "NEGATIVE_INFINITY" => "-Infinity".to_owned(),
+            _ => match text {
+                "POSITIVE_INFINITY" => Ok("Infinity".to_owned()),
+                "NEGATIVE_INFINITY" => Ok("-Infinity".to_owned()),
                 _ => number_text(text, target),
-            }),
+            },
         }
     }
 
     fn bytes(self, text: String) -> Result<Vec<u8>, Problem> {
         let is_one_case = !text.contains(char::is_uppercase) || !text.contains(char::is_lowercase);
-        let can_be_hex = !text.is_empty() && is_one_case && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        // Base64 is the default of plain JSON, and often has only such characters if it is short or starts with zeros.
+        let is_unusual = if self.is_debezium { !text.is_empty() } else { text.len() >= 8 && !text.starts_with("AAA") };
+        let can_be_hex = is_unusual && is_one_case && text.bytes().all(|byte| byte.is_ascii_hexdigit());
         match (self.source, self.format) {
             (Some(Kind::Bytes), _) | (_, Some(Format::Base64 { .. })) => base64(&text),
             (_, Some(Format::Hex)) => hex::decode(text.trim_start_matches("\\x")).ok(),
@@ -248,7 +248,12 @@ impl Conversion {
             && rest.strip_prefix(['/', '-', '.']).is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()));
         let is_relative =
             ["now", "today", "tomorrow", "yesterday"].iter().any(|word| text.trim().eq_ignore_ascii_case(word));
-        if has_date && lacks_year || is_relative {
+        let has_unclear_zone = [" AST", " BST", " CST", " IST"].iter().any(|zone| text.ends_with(zone));
+        let loses_offset = matches!(target, Kind::Time { .. })
+            && text.split_once(['+', '-']).is_some_and(|(_, offset)| offset.contains(|c| matches!(c, '1'..='9')));
+        if loses_offset {
+            return Err(Problem::Invalid("has an offset from UTC, which needs the type timetz"));
+        } else if has_date && lacks_year || is_relative || has_unclear_zone {
             return Err(INVALID_DATE);
         }
         Ok(temporal::from_zoned_timestamp(&text).filter(|_| has_date).unwrap_or(text))
@@ -279,10 +284,15 @@ pub(super) fn is_number(text: &str) -> bool {
 }
 
 /// PostgreSQL rejects a fraction or an exponent in an integer.
-fn number_text(number: &str, target: Kind) -> String {
-    let is_integer = matches!(target, Kind::Int16 | Kind::Int32 | Kind::Int64) && number.contains(['.', 'e', 'E']);
-    let whole = is_integer.then(|| decimal::shifted(number, 0)).flatten().filter(|(_, is_exact)| *is_exact);
-    whole.map_or_else(|| number.to_owned(), |(whole, _)| whole.to_string())
+fn number_text(number: &str, target: Kind) -> Result<String, Problem> {
+    if !matches!(target, Kind::Int16 | Kind::Int32 | Kind::Int64)
+        || !number.contains(['.', 'e', 'E'])
+        || !is_number(number)
+    {
+        return Ok(number.to_owned());
+    }
+    let whole = decimal::shifted(number, 0).filter(|(_, is_exact)| *is_exact);
+    whole.map(|(whole, _)| whole.to_string()).ok_or(Problem::Invalid("is not an integer"))
 }
 
 /// The alphabets differ in two characters, so no text has two readings.
@@ -292,7 +302,7 @@ fn base64(text: &str) -> Option<Vec<u8>> {
 
 fn base64_decimal(text: &str, scale: i32, target: Kind) -> Result<String, Problem> {
     let number = STANDARD.decode(text).ok().and_then(|bytes| decimal::format(&bytes, scale));
-    Ok(number_text(&number.ok_or(Problem::Invalid("is not a decimal in Base64; check decimal_format"))?, target))
+    number_text(&number.ok_or(Problem::Invalid("is not a decimal in Base64; check decimal_format"))?, target)
 }
 
 /// A whole number with Debezium's unit for the type.

@@ -15,6 +15,7 @@ use store::{
 use tokio::time::{Instant, timeout};
 
 use super::{
+    check::Check,
     conflict::Wait,
     memory::Memory,
     options::Options,
@@ -74,8 +75,9 @@ pub(super) struct Consumer<'c> {
     /// The first that some partition has not reached.
     pub(super) barrier: Option<Barrier>,
     pub(super) wait: Option<Wait>,
+    pub(super) check: Check,
+    pub(super) memory: Memory,
     schemas: Schemas,
-    memory: Memory,
     stops: BTreeMap<i32, Stop>,
     /// The partitions whose earlier records were read.
     started: BTreeSet<i32>,
@@ -93,6 +95,7 @@ pub(crate) async fn run(context: &Context, sink: &mut Connector) -> Result<Infal
         offsets: SinkOffsets::new(),
         barrier: None,
         wait: None,
+        check: Check::default(),
         schemas: Schemas::default(),
         memory,
         stops: BTreeMap::new(),
@@ -112,6 +115,7 @@ pub(crate) async fn run(context: &Context, sink: &mut Connector) -> Result<Infal
         keys.iter().enumerate().for_each(|(number, key)| subscription.watch(number, Some(*key)));
         subscription.want(1);
         let is_busy = Box::pin(consumer.step(&topic, &keys)).await? | Box::pin(consumer.resync(&topic)).await?;
+        let is_busy = Box::pin(consumer.check(&topic, is_busy)).await? || is_busy;
         consumer.store_memory();
         context.store.connectors.save_notes(consumer.sink).await?;
         consumer.report().await?;
@@ -165,7 +169,10 @@ impl Consumer<'_> {
     /// Returns whether it has advanced an offset.
     async fn step(&mut self, topic: &Topic, keys: &[PartitionKey]) -> Result<bool> {
         let store = &self.context.store;
-        self.offsets = store.connectors.sink_offsets(self.sink, topic).await?;
+        let offsets = store.connectors.sink_offsets(self.sink, topic).await?;
+        // After a reset, the related sinks may be behind again.
+        self.wait = self.wait.take().filter(|_| offsets == self.offsets);
+        self.offsets = offsets;
         self.inspect().await?;
         self.stops.retain(|partition, stop| self.offsets.get(partition) == Some(&stop.offset));
         let conflicts = self.stops.values().filter(|stop| stop.is_conflict);
@@ -189,6 +196,11 @@ impl Consumer<'_> {
                 _ => continue,
             };
             bytes += Box::pin(self.fetch(topic, key, end, max_bytes, &mut items)).await?;
+        }
+        let start =
+            |partition: &i32| ends.get(&PartitionKey::new(topic.id, *partition)).map_or(0, |end| end.start.get());
+        if before.iter().any(|(partition, offset)| *offset < start(partition)) {
+            self.memory.state.start = before.keys().map(start).sum();
         }
         let known = self.memory.state.partitions.replace(topic.partition_count).unwrap_or(topic.partition_count);
         let is_behind = before.range(..known).any(|(partition, offset)| {
@@ -229,13 +241,9 @@ impl Consumer<'_> {
         let started = Instant::now();
         let new = self.context.store.connectors.table_state(self.sink).await?;
         self.inspections.finish(started);
-        if let Some(new) = new
-            && let Some(old) = self.memory.state.table.replace(new.clone())
-            && old["database"] == new["database"]
-            && old["id"] != new["id"]
-            && self.sink.records > 0
+        if let Some(reason) = new.and_then(|new| self.memory.state.follow_table(new)).filter(|_| self.sink.records > 0)
         {
-            add_difference(self.sink, "table", "the table was replaced, for example by a restore".to_owned());
+            add_difference(self.sink, "table", reason);
         }
         if !self.memory.state.ignored_fields.is_empty() && self.sink.error.is_none() {
             match self.table().await {
@@ -347,6 +355,7 @@ impl Consumer<'_> {
             "offsets {offset} to {} of partition {partition} were deleted before the sink read them",
             start - 1
         );
+        self.memory.state.check_against = None;
         add_difference(self.sink, if self.sink.records == 0 { "expired" } else { "unread" }, reason);
     }
 

@@ -122,6 +122,20 @@ impl Mapper<'_> {
                 .into());
             }
         }
+        if table.options.key_format.is_none()
+            && key.types.is_none()
+            && kind == Kind::Text
+            && table.key.contains(&position)
+        {
+            let is_quoted = serde_json::from_str::<String>(&key.text).is_ok();
+            let is_binary = INTEGER_SIZES.contains(&size) && key.text.contains(|c: char| c.is_ascii_control());
+            if is_binary || *self.memory.state.key_meaning.is_quoted.get_or_insert(is_quoted) != is_quoted {
+                return Err(format!(
+                    "the key for column {column} can be text, JSON or a binary integer; set key_format"
+                )
+                .into());
+            }
+        }
         Ok(self.scalar_key(position, &key, source)?)
     }
 
@@ -154,7 +168,7 @@ impl Mapper<'_> {
                 }
             }
             (Some(key), None, [position]) => {
-                of_key[*position] = self.scalar_key(*position, key, source).unwrap_or_default()
+                of_key[*position] = self.scalar_key(*position, key, source).unwrap_or_default();
             }
             (None, _, [_]) => {}
             _ => return Ok(()),

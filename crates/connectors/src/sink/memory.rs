@@ -17,11 +17,13 @@ use crate::layout::ColumnDefault;
 pub(super) struct State {
     /// The sink is from a release that read Debezium's values without options.
     pub(super) assumes_defaults: bool,
-    /// The sum of the log start offsets before its first record.
+    /// The sum of the log start offsets when it last skipped deleted records.
     pub(super) start: i64,
+    /// The capture whose resync may not have reached the sink with every delete.
+    pub(super) check_against: Option<i64>,
     pub(super) partitions: Option<i32>,
     /// The result of `kafka_table_state`.
-    pub(super) table: Option<Value>,
+    table: Option<Value>,
     pub(super) key_meaning: KeyMeaning,
     /// The columns that records have filled. The others are the table's own.
     filled_columns: BTreeSet<String>,
@@ -38,6 +40,8 @@ pub(super) struct KeyMeaning {
     pub(super) is_row_key: Option<bool>,
     /// A key has shown that the producer writes text instead of binary integers.
     pub(super) is_text: bool,
+    /// Whether the plain keys of a text column are JSON strings.
+    pub(super) is_quoted: Option<bool>,
 }
 
 #[derive(Default)]
@@ -54,6 +58,29 @@ pub(super) struct Memory {
 fn add(names: &mut BTreeSet<String>, name: &str) {
     if !names.contains(name) {
         names.insert(name.to_owned());
+    }
+}
+
+impl State {
+    /// Stores the result of `kafka_table_state`, and returns why the table may have lost values.
+    pub(super) fn follow_table(&mut self, mut new: Value) -> Option<String> {
+        let old = self.table.take().filter(|old| old["database"] == new["database"]).unwrap_or_else(|| new.clone());
+        let mut reason =
+            (old["id"] != new["id"]).then(|| "the table was replaced, for example by a restore".to_owned());
+        for name in self
+            .filled_columns
+            .iter()
+            .filter(|name| old["id"] == new["id"] && !old["columns"][name].is_null())
+            .collect::<Vec<_>>()
+        {
+            if new["columns"][name].is_null() {
+                new["columns"][name] = old["columns"][name].clone();
+            } else if new["columns"][name] != old["columns"][name] {
+                reason = Some(format!("column {name} was dropped and added again"));
+            }
+        }
+        self.table = Some(new);
+        reason
     }
 }
 

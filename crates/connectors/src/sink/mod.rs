@@ -1,6 +1,7 @@
 //! Writes the records of a topic to a table.
 
 mod cell;
+mod check;
 mod conflict;
 mod consumer;
 mod key;

@@ -14,6 +14,7 @@ use crate::layout::{ColumnDefault, Kind};
 #[derive(Serialize)]
 struct Request<'r> {
     key: Vec<&'r str>,
+    spelled_key: &'r [String],
     steps: Vec<Step<'r>>,
     can_split: bool,
 }
@@ -44,7 +45,12 @@ pub(super) fn comparison(table: &Table, changes: &[&RowChange]) -> Value {
 
 impl<'r> Request<'r> {
     fn new(table: &'r Table, steps: Vec<Step<'r>>, can_split: bool) -> Self {
-        Self { key: table.key.iter().map(|position| table.name(*position)).collect(), steps, can_split }
+        Self {
+            key: table.key.iter().map(|position| table.name(*position)).collect(),
+            spelled_key: &table.spelled_key,
+            steps,
+            can_split,
+        }
     }
 }
 
@@ -119,7 +125,7 @@ impl<'r> Step<'r> {
             })
             && key_of(table, first).is_some();
         let updates = cells().filter(|(position, (column, cell))| {
-            !table.key.contains(position)
+            (!table.key.contains(position) || table.spelled_key.contains(&column.name))
                 && match cell {
                     Cell::Value(_) => column.default != ColumnDefault::Identity,
                     Cell::Reset => true,

@@ -98,7 +98,7 @@ impl Consumer<'_> {
     }
 
     /// Deletes for the rows of the sink's chunk that the captured table lacks.
-    async fn extra_rows(&self, table: &Table, capture: &Connector, chunk: &Chunk) -> Result<Vec<RowChange>> {
+    pub(super) async fn extra_rows(&self, table: &Table, capture: &Connector, chunk: &Chunk) -> Result<Vec<RowChange>> {
         let layout = Layout::parse(&chunk.layout)?;
         let names = Vec::from_iter(table.captures.iter().flat_map(|capture| &capture.key).map(|(name, _)| name));
         let column_of = |name: &&String| match table.columns_of(name, false)[..] {

@@ -49,7 +49,7 @@ pub(super) enum Cell {
 }
 
 /// A change of one row, with a cell for each column.
-#[derive(Debug)]
+#[derive(Debug, PartialEq)]
 pub(super) struct RowChange {
     pub(super) is_delete: bool,
     pub(super) cells: Vec<Cell>,
@@ -423,6 +423,14 @@ impl Mapper<'_> {
             return Ok(Cell::Unchanged);
         }
         let (table, column) = (self.table, &self.table.layout.columns[position]);
+        if json == "null"
+            && column.required
+            && column.data_type == Kind::Json.into()
+            && source.origin == Origin::Capture
+            && kind.is_none()
+        {
+            return Ok(Cell::Value(Some(json.to_owned())));
+        }
         let conversion = Conversion {
             dialect: source.dialect,
             is_debezium,

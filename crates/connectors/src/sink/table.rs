@@ -32,6 +32,8 @@ pub(super) struct Table {
     pub(super) key: Vec<usize>,
     pub(super) has_triggers: bool,
     pub(super) references_itself: bool,
+    /// A capture deletes one spelling of these key columns and creates another, in any order.
+    pub(super) spelled_key: Vec<String>,
     pub(super) parts: Vec<(usize, RecordPart)>,
     /// By position.
     pub(super) formats: Vec<Option<Format>>,
@@ -102,6 +104,7 @@ impl Table {
             captured_key: (!typed_keys.fields.is_empty()).then(|| Arc::new(typed_keys)),
             options: options.clone(),
             has_triggers: stored.has_triggers,
+            spelled_key: if captures.is_empty() { Vec::new() } else { stored.spelled_key },
             references_itself: stored.references_itself,
             layout,
             key,

@@ -164,6 +164,12 @@ impl Consumer<'_> {
                 (Err(reason), ..) => return Err(ConnectorError::Failed(format!("cannot write a record: {reason}"))),
             }
         }
+        if !batch.dead_letters.is_empty() && !table.is_log && !table.captures.is_empty() {
+            self.sink
+                .notes
+                .differences
+                .insert("dead_letters".to_owned(), "captured changes became dead letters".to_owned());
+        }
         batch.request = request::build(table, &changes, items.len() > 1);
         let advanced = Vec::from_iter(batch.offsets.iter().map(|(partition, range)| (*partition, range.end)));
         self.context.store.connectors.write_sink(self.sink, batch).await?;

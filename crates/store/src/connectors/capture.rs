@@ -80,8 +80,16 @@ pub struct Publication {
     pub snapshot: Option<SnapshotProgress>,
     pub warning: Option<String>,
     pub resync_keys: KeyChanges,
-    /// A resync has published every missing row. It began when the log start offsets had this sum.
-    pub complete_from: Option<i64>,
+    pub repair: Option<Repair>,
+}
+
+/// The end of a resync, which has published every missing row.
+#[derive(Debug, Clone, Copy)]
+pub struct Repair {
+    /// The sum of the log start offsets when it began.
+    pub start: i64,
+    /// The topic may have lacked the keys of deleted rows.
+    pub may_lack_deletes: bool,
 }
 
 impl Changes {
@@ -249,17 +257,8 @@ impl Connectors {
 
     /// Returns the ID of the transaction.
     async fn commit_publication(&self, connector: &mut Connector, publication: Publication) -> Result<i64, StoreError> {
-        let Publication {
-            topic_id,
-            records,
-            published,
-            failed,
-            failed_rows,
-            snapshot,
-            warning,
-            resync_keys,
-            complete_from,
-        } = publication;
+        let Publication { topic_id, records, published, failed, failed_rows, snapshot, warning, resync_keys, repair } =
+            publication;
         let count = records.len();
         let mut connection = self.db.acquire_for_coordination().await?;
         let encoding = self.db.encoding(&mut connection).await?;
@@ -293,8 +292,8 @@ impl Connectors {
             transaction.push(statement(self.statements.advance_snapshot()).bind(position).bind(rows));
         }
         self.push_key_changes(&mut transaction, connector.id, &resync_keys);
-        if let Some(start) = complete_from {
-            transaction.push(statement(self.statements.complete_sinks()).bind(start));
+        if let Some(Repair { start, may_lack_deletes }) = repair {
+            transaction.push(statement(self.statements.complete_sinks()).bind(start).bind(may_lack_deletes));
         }
         let results = transaction.commit().await?;
         connector.set_committed(version, count);

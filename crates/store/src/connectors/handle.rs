@@ -103,7 +103,7 @@ impl Connectors {
         }
     }
 
-    /// The ID and the name of each connector that is not paused.
+    /// The ID and the name of each capture, and of each sink that is not paused.
     ///
     /// # Errors
     /// If the query fails.

@@ -11,7 +11,7 @@ mod status;
 mod transaction;
 mod triggers;
 
-pub use capture::{Change, Changes, Chunk, Publication, SnapshotProgress};
+pub use capture::{Change, Changes, Chunk, Publication, Repair, SnapshotProgress};
 pub use cursor::ChangeCursor;
 pub use handle::{Connector, ConnectorError, Connectors, Notes};
 pub use resync::{KeyChanges, KeyId, KeyStatus, ResyncKey, ResyncPhase, ResyncProgress};

@@ -38,6 +38,8 @@ pub struct SinkTable {
     /// It has triggers or foreign keys.
     pub has_triggers: bool,
     pub references_itself: bool,
+    /// The key columns in which different texts can be equal, such as `citext`.
+    pub spelled_key: Vec<String>,
     /// The `format`, `key`, `columns` and `barriers` of each capture of the topic.
     pub captures: Value,
 }
@@ -100,6 +102,7 @@ impl Connectors {
             layout: row.try_get("layout")?,
             has_triggers: row.try_get("has_triggers")?,
             references_itself: row.try_get("references_itself")?,
+            spelled_key: row.try_get("spelled_key")?,
             captures: row.try_get("captures")?,
         }))
     }

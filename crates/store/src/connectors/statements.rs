@@ -5,8 +5,8 @@ use crate::database::statements;
 statements! {
     pub(super) struct ConnectorStatements;
 
-    /// → id, name of the connectors that are not paused.
-    active: "SELECT id, name FROM {kafka_connector} WHERE NOT is_paused";
+    /// → id, name of the connectors that need a task.
+    active: "SELECT id, name FROM {kafka_connector} WHERE NOT is_paused OR kind = 'capture'";
 
     /// → a row if there is a connector.
     any: "SELECT FROM {kafka_connector} LIMIT 1";
@@ -119,6 +119,7 @@ statements! {
     /// ($1 connector, $2 topic) → the fields of `SinkTable`; no row if the table does not exist. Reading its key locks the table.
     sink_table: "SELECT {kafka_layout_of_table}(table_id)::text AS layout, has_triggers, \
           EXISTS (SELECT FROM pg_constraint k WHERE k.conrelid = table_id AND k.confrelid = table_id) AS references_itself, \
+          (SELECT s.spelled_key FROM {kafka_sink_table} s WHERE s.id = $1) AS spelled_key, \
           (SELECT coalesce(jsonb_agg(jsonb_strip_nulls(jsonb_build_object('format', c.options->'format', \
               'key', c.state->'table'->'key', 'columns', c.state->'table'->'columns', 'barriers', c.state->'barriers'))), '[]') \
             FROM {kafka_connector} c WHERE c.kind = 'capture' AND c.topic = $2) AS captures \
@@ -150,10 +151,7 @@ statements! {
         LATERAL (SELECT ctid FROM {kafka_resync_key} k \
           WHERE k.connector_id = $1 AND k.identity = i.identity AND k.place = i.place AND ($4 OR k.status <> 's') OFFSET 0) k))";
 
-    /// ($1 capture, $2 sum of log start offsets). The sinks that started no later get every row from the topic.
-    complete_sinks: "UPDATE {kafka_connector} SET differences = differences - 'expired', version = DEFAULT \
-        WHERE kind = 'sink' AND topic = (SELECT topic FROM {kafka_connector} WHERE id = $1) \
-          AND differences->'expired' IS NOT NULL AND (state->'start')::bigint <= $2";
+    complete_sinks: include_str!("complete_sinks.sql");
 
     /// ($1 group, $2 topic, $3 partitions in ascending order, $4 expected offsets, $5 new offsets). Fails if one differs.
     move_offsets: "WITH moved AS (UPDATE {consumer_offset} SET offset_value = ($5::bigint[])[array_position($3, partition_id)] \

@@ -26,10 +26,12 @@ async fn each_change_without_events_is_reported_and_repaired() {
     let mut test = copied().await;
     let attach = "CREATE TABLE t4 (LIKE t); INSERT INTO t4 VALUES (30), (31); ALTER TABLE t ATTACH PARTITION t4 FOR VALUES FROM (30) TO (40)";
     let unseen = "ALTER TABLE t3 DISABLE TRIGGER USER; DELETE FROM t WHERE id = 20; SELECT @capture('t', 't', snapshot => false)";
+    let short_lived = "BEGIN; CREATE TABLE t5 PARTITION OF t FOR VALUES FROM (40) TO (50); INSERT INTO t VALUES (40); COMMIT; TRUNCATE t5";
     for (change, warning, counts) in [
         (attach, "partition was attached", "2 0 0 0"),
         ("DROP TABLE t1", "partition was dropped", "0 0 10 0"),
         ("TRUNCATE t2; INSERT INTO t VALUES (10)", "partition was truncated", "0 0 9 0"),
+        (short_lived, "partition was truncated", "0 0 1 0"),
         ("ALTER TABLE t ADD d int DEFAULT 7", "column d was added with a default", "0 13 0 0"),
         ("ALTER TABLE t ALTER v TYPE int USING v * 2", "column v was rewritten", "0 10 0 0"),
         ("ALTER TYPE mood RENAME VALUE 'sad' TO 'glad'", "enum value was renamed", "0 11 0 0"),
@@ -146,10 +148,98 @@ async fn a_capture_and_sql_put_a_key_in_the_same_partition() {
     ))
     .await;
     test.sql.wait("count(*) FROM @message", "50").await;
+    assert!(test.records("unused").is_empty(), "the gateway has cached the topic");
     test.sql.run(&format!("SELECT @capture('t', topic) FROM @topics; SELECT @send_text(topic, {key}, NULL) FROM @topics, generate_series(1, 25) i")).await;
     test.sql.settle().await;
     assert_eq!(
         test.sql.text("(count(*), count(DISTINCT (topic_id, routing_key, partition_id))) FROM @message").await,
         "(200,75)"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sink_is_warned_of_deletes_that_an_expired_topic_cannot_carry() {
+    let mut test = copied().await;
+    test.sql.run(r#"SELECT @configure_topic('t', '{"cleanup.policy": "delete"}')"#).await;
+    for (change, has_deletes) in [("ALTER TABLE t ADD d int DEFAULT 1", false), ("DROP TABLE t1", true)] {
+        test.expire("t").await;
+        test.sql.run(change).await;
+        test.sql.resync("c", false).await;
+        test.sql.wait("state->>'check_against' FROM @kafka_connector WHERE name = 's'", "").await;
+        assert_eq!(test.sql.warnings().await.ends_with("resync('s')"), has_deletes, "{change}");
+    }
+    assert_eq!(test.sql.resync("s", false).await, "0 0 10 0");
+    assert_repaired(&mut test, "copy").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_key_with_another_spelling_keeps_its_row() {
+    let mut test = Fixture::start(
+        "CREATE EXTENSION citext; CREATE TABLE t (k citext PRIMARY KEY, doc jsonb NOT NULL); CREATE TABLE copy (LIKE t INCLUDING ALL); \
+         INSERT INTO t SELECT 'User' || generate_series(1, 20), 'null'; \
+         SELECT @capture('t', 't', 'json', partitions => 3); SELECT @sink('t', 'copy')",
+    )
+    .await;
+    for change in ["", "UPDATE t SET k = lower(k::text)"] {
+        test.sql.run(change).await;
+        test.sql.settle().await;
+        test.sql.assert_equal("t", "copy").await;
+    }
+    assert!(test.sql.warnings().await.contains("key column k can be spelled differently"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sink_reports_the_rows_that_it_knows_to_differ() {
+    let mut test = copied().await;
+    let reject = "ALTER TABLE copy ADD CONSTRAINT positive CHECK (v >= 0); UPDATE t SET v = -1 WHERE id";
+    test.sql.run(&format!("{reject} = 1")).await;
+    test.sql.wait_for_error("positive").await;
+    for (change, warning) in [
+        ("SELECT @resume_connector('s', skip_failed => true)", "were skipped"),
+        (&format!("SELECT @sink('t', 'copy', 'rejected'); {reject} = 2"), "dead letters"),
+        ("ALTER TABLE copy DROP m, ADD m text", "dropped and added again"),
+    ] {
+        test.sql.run(change).await;
+        test.sql.wait_for_warning(warning).await;
+        test.sql.run("ALTER TABLE copy DROP CONSTRAINT IF EXISTS positive").await;
+        assert_ne!(test.sql.resync("s", false).await, "0 0 0 0");
+        assert_repaired(&mut test, "copy").await;
+        test.sql.run("UPDATE t SET v = 1 WHERE v < 0").await;
+        test.sql.settle().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_paused_capture_notices_a_partition_that_comes_and_goes() {
+    let mut test = copied().await;
+    test.sql
+        .run("SELECT @pause_connector('c'); CREATE TABLE t4 PARTITION OF t DEFAULT; INSERT INTO t VALUES (30)")
+        .await;
+    test.sql
+        .wait("state->'table'->'members' ? 't4'::regclass::oid::text FROM @kafka_connector WHERE name = 'c'", "true")
+        .await;
+    test.sql.run("DROP TABLE t4; SELECT @resume_connector('c')").await;
+    test.sql.wait_for_warning("partition was dropped").await;
+    assert_eq!(test.sql.resync("c", false).await, "0 0 1 0");
+    assert_repaired(&mut test, "copy").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sink_is_warned_of_deletes_that_were_lost_with_its_topic() {
+    let mut test = copied().await;
+    test.sql.run("SELECT @pause_connector('s'); DELETE FROM t WHERE id < 4").await;
+    test.sql.wait("backlog FROM @connectors WHERE name = 's'", "8").await;
+    assert_eq!(
+        crate::console::Api::of(&test.gateway).send("DELETE /topic?name=t", &serde_json::Value::Null).status,
+        204
+    );
+    test.sql.run("SELECT @create_topic('t', 1), @resume_connector('s')").await;
+    test.sql.wait_for_warning("the topic was deleted").await;
+    test.sql.settle().await;
+    assert_eq!(
+        (test.sql.resync("c", false).await, test.sql.warnings().await.ends_with("resync('s')")),
+        ("26 0 0 0".into(), true)
+    );
+    assert_eq!(test.sql.resync("s", false).await, "0 0 4 0");
+    assert_repaired(&mut test, "copy").await;
 }

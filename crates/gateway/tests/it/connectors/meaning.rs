@@ -88,8 +88,11 @@ async fn a_value_without_a_type_needs_an_option() {
             "",
             [plain("1.0E7"), plain("1.25E1")].concat(),
             "(1,10000000)",
-            &["invalid input"],
+            &["column v is not an integer"],
         ),
+        (STAMP, "", plain(r#""2026-01-02 10:00 IST""#), "", &["ISO 8601"]),
+        ("id int PRIMARY KEY, v time", "", plain(r#""10:00:00+02:00""#), "", &["timetz"]),
+        (BYTES, "", plain(r#""AAEC""#), r#"(1,"\\x000102")"#, &[]),
         (BYTES, "", plain(r#""deadbeef""#), "", &["set column_formats to base64, hex or text"]),
         (BYTES, r#", column_formats => '{"v": "hex"}'"#, plain(r#""deadbeef""#), r#"(1,"\\xdeadbeef")"#, &[]),
     ];
@@ -141,6 +144,13 @@ async fn a_key_has_one_meaning() {
         (serial, "", sevens.clone(), "(1,a) (2,b)", other),
         (serial, ", key_format => 'text'", sevens, "(7,b)", &[]),
         (serial, "", keyed(&[("7", r#"{"id": 7}"#), ("8", r#"{"v": "b"}"#), ("7", "")]), "(8,b)", &[]),
+        (
+            "id text PRIMARY KEY, v text",
+            "",
+            keyed(&[("a", r#"{"v": "x"}"#), (r#""a""#, ""), ("\u{2}\u{2}\u{3}\u{4}", "{\"v\": 1}")]),
+            "(a,x)",
+            &["set key_format", "set key_format"],
+        ),
         (TEXT, "", orders.clone(), "(2,) (3,)", other),
         (TEXT, ", key_format => 'text'", orders.clone(), "(2,) (3,)", other),
         (TEXT, ", key_format => 'none'", orders.clone(), "(2,) (3,)", &[]),
@@ -179,9 +189,9 @@ async fn fields_fill_only_their_own_columns() {
     let mut test = Fixture::start("").await;
     let fixed = json!({"type": "record", "name": "R", "namespace": "a.b", "fields": [
         {"name": "id", "type": "int"}, {"name": "first", "type": {"type": "fixed", "name": "Hash", "size": 2}},
-        {"name": "v", "type": ["null", "Hash"]}]});
+        {"name": "v", "type": ["null", "Hash"]}, {"name": "day", "type": ["null", "string", {"type": "int", "logicalType": "date"}]}]});
     let id = test.gateway.registry().register("fixed", &json!({"schema": fixed.to_string()}));
-    let avro = vec![(Vec::new(), [&[0][..], &id.to_be_bytes(), b"\x02ab\x02cd"].concat())];
+    let avro = vec![(Vec::new(), [&[0][..], &id.to_be_bytes(), b"\x02ab\x02cd\x04\x02"].concat())];
     let flattened = values(&[r#"{"id": 1, "__deleted": "false"}"#, r#"{"id": 1, "__deleted": "true"}"#]);
     let audit = values(&[r#"{"id": 1, "op": "d", "before": {"id": 2}}"#]);
     let prices = "id int PRIMARY KEY, price int, note text, created int DEFAULT 0";
@@ -198,7 +208,7 @@ async fn fields_fill_only_their_own_columns() {
         ),
         ("id int PRIMARY KEY, a_b int, ab int", "", values(&[r#"{"id": 1, "aB": 1}"#]), "", &["ambiguous"]),
         ("id int PRIMARY KEY, ab int", "", values(&[r#"{"id": 1, "aB": 1, "a_b": 2}"#]), "", &["ambiguous"]),
-        (BYTES, "", avro, r#"(1,"\\x6364")"#, &[]),
+        ("id int PRIMARY KEY, v bytea, day date", "", avro, r#"(1,"\\x6364",1970-01-02)"#, &[]),
         ("id int PRIMARY KEY, op text", "", audit.clone(), "", &["set value_format"]),
         ("id int PRIMARY KEY, op text", ", value_format => 'json'", audit, "(1,d)", &[]),
         (prices, "", updates.clone(), "(1,3,,7)", &[]),
