@@ -222,8 +222,8 @@ BEGIN
     connector := __SCHEMA__.__PREFIX___kafka_store_connector('capture', name, relation, topic, options - 'partitions');
     IF connector.created_at = now() THEN
         UPDATE __SCHEMA__.__PREFIX___kafka_connector c
-           SET state = jsonb_build_object('table', NULL, 'start', (
-                   SELECT sum(b.log_start_seq - 1) FROM __SCHEMA__.__PREFIX___topic t JOIN __SCHEMA__.__PREFIX___kafka_log_bounds b ON b.topic_id = t.id WHERE t.topic_name = $4)),
+           SET state = jsonb_build_object('table', NULL, 'start', CASE WHEN $5->'snapshot' = 'false' THEN -1 ELSE (
+                   SELECT sum(b.log_start_seq - 1) FROM __SCHEMA__.__PREFIX___topic t JOIN __SCHEMA__.__PREFIX___kafka_log_bounds b ON b.topic_id = t.id WHERE t.topic_name = $4) END),
                differences = CASE WHEN is_reused AND layout->'key' <> '[]'
                    THEN '{"topic": "the topic has records from before the capture, which can be outdated"}' ELSE c.differences END
          WHERE c.id = connector.id;
@@ -287,13 +287,13 @@ END
 $$;
 
 -- step: the state of a new sink
--- A capture's start is the sum of the log start offsets when its topic last had every row.
+-- A capture's start is the sum of the log start offsets when its topic last had every row, or -1 without a snapshot.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_start_sink(connector bigint, source __SCHEMA__.__PREFIX___topic)
 RETURNS void
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
     start    CONSTANT bigint := (SELECT sum(b.log_start_seq - 1) FROM __SCHEMA__.__PREFIX___kafka_log_bounds b WHERE b.topic_id = source.id);
-    complete CONSTANT bigint := (SELECT min(coalesce((c.state->'start')::bigint, 0)) FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.kind = 'capture' AND c.topic = source.topic_name);
+    complete CONSTANT bigint := (SELECT min(greatest((c.state->'start')::bigint, 0)) FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.kind = 'capture' AND c.topic = source.topic_name);
 BEGIN
     UPDATE __SCHEMA__.__PREFIX___kafka_connector c
        SET state = jsonb_build_object('start', start, 'partitions', source.partition_count),

@@ -55,7 +55,7 @@ mod tests {
         // Where the built-in PostgreSQL server keeps its data.
         ("DATA_DIR", &["standalone", "dev"]),
         // Change nothing.
-        ("DRY_RUN", &["maintain", "redrive"]),
+        ("DRY_RUN", &["maintain", "redrive", "resync"]),
         // Only this consumer group.
         ("GROUP", &["lag", "redrive"]),
         // The gateway's HTTP server.

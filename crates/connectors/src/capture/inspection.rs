@@ -21,7 +21,7 @@ pub(super) struct State {
     pub(super) table: Option<TableState>,
     options: Option<Options>,
     placement: Option<Placement>,
-    /// The sum of the log start offsets when the topic last had every row.
+    /// The sum of the log start offsets when the topic last had every row, or -1 if it never had.
     pub(super) start: i64,
     pub(super) barriers: Vec<Barrier>,
     /// The columns of each key that the topic may have in a form that the capture no longer publishes.

@@ -243,3 +243,14 @@ async fn a_sink_is_warned_of_deletes_that_were_lost_with_its_topic() {
     assert_eq!(test.sql.resync("s", false).await, "0 0 4 0");
     assert_repaired(&mut test, "copy").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sink_is_warned_of_deleted_rows_that_were_never_published() {
+    let mut test = Fixture::start(&SETUP.replace("name => 'c'", "name => 'c', snapshot => false")).await;
+    test.sql.run("INSERT INTO copy TABLE t; UPDATE t SET v = 0 WHERE id = 29").await;
+    test.sql.settle().await;
+    assert_eq!(test.sql.warnings().await, "");
+    test.sql.run("DROP TABLE t1").await;
+    assert_eq!(test.sql.resync("c", false).await, "19 0 0 0");
+    assert!(test.sql.warnings().await.ends_with("resync('s')"));
+}
