@@ -268,7 +268,7 @@ async fn each_event_ends_with_equal_tables_or_a_warning_that_resync_clears() {
         }
         wait_on_server(
             &server,
-            "SELECT bool_or(warning LIKE '%resync(''capture'')') AND bool_and(error IS NULL) FROM queue.connectors",
+            "SELECT bool_or(warning LIKE '%resync(''capture'')') IS TRUE AND bool_and(error IS NULL) FROM queue.connectors",
         )
         .await;
         run(&server, "SELECT queue.resync('capture')").await;
