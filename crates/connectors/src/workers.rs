@@ -2,12 +2,16 @@
 
 use std::{
     collections::{BTreeMap, HashMap},
+    ops::Deref,
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
 
 use registry::Registry;
-use store::{Backoff, Connector, ConnectorError, Store, StoreError, Topic, TopicRef};
+use store::{
+    Backoff, Connector, ConnectorError, Isolation, LogEnd, Offset, PartitionKey, ReadError, ReadLimit, Store,
+    StoreError, Topic, TopicRef,
+};
 use tokio::{task::JoinHandle, time::sleep};
 use tracing::{debug, info, warn};
 
@@ -148,6 +152,20 @@ impl Context {
     pub(crate) async fn topic(&self, name: &str) -> Result<Arc<Topic>> {
         let missing = || ConnectorError::Failed(format!("topic {name} does not exist; create it to continue"));
         self.store.catalog.topic(name).await?.ok_or_else(missing)
+    }
+
+    /// The record batches from `offset` on, as a `read_committed` consumer gets them.
+    pub(crate) async fn fetch(
+        &self,
+        topic: &Topic,
+        partition: i32,
+        offset: i64,
+        max_bytes: usize,
+        end: LogEnd,
+    ) -> std::result::Result<impl Deref<Target = [u8]> + use<>, ReadError> {
+        let (key, limit) = (PartitionKey::new(topic.id, partition), ReadLimit { max_bytes, at_least_one: true });
+        let (offset, reader) = (Offset::new(offset), Isolation::ReadCommitted.into());
+        Ok(Box::pin(self.store.log.fetch(key, offset, limit, end, topic.config.compacted, reader)).await?.records)
     }
 
     /// Runs a conversion outside the runtime's threads.

@@ -23,7 +23,7 @@ pub(super) struct State {
     placement: Option<Placement>,
     /// The sum of the log start offsets when the topic last had every row, or -1 if it never had.
     pub(super) start: i64,
-    pub(super) barriers: Vec<Barrier>,
+    barriers: Vec<Barrier>,
     /// The columns of each key that the topic may have in a form that the capture no longer publishes.
     pub(super) former_keys: BTreeSet<Vec<String>>,
     /// The topic may have values for these names.
@@ -110,9 +110,9 @@ impl State {
             Some(old)
                 if connector.records > 0 && old.partitions.max(new.partitions) > 1 && !self.key_names().is_empty() =>
             {
-                let Some(ends) = context.store.connectors.ends_after_published(topic).await? else { return Ok(false) };
-                self.barriers
-                    .push(Barrier { topic_id: topic.id, ends: ends.iter().map(|end| end.stable.get()).collect() });
+                if !self.add_barrier(context, topic).await? {
+                    return Ok(false);
+                }
                 let reason = "the topic has more partitions or another partitioner, so it can have old rows in other partitions than new ones";
                 add_difference(connector, "placement", reason.to_owned());
             }
@@ -120,6 +120,13 @@ impl State {
         }
         self.placement = Some(new);
         self.store(connector);
+        Ok(true)
+    }
+
+    /// Returns false without adding it while published records are in the outbox.
+    pub(super) async fn add_barrier(&mut self, context: &Context, topic: &Topic) -> Result<bool> {
+        let Some(ends) = context.store.connectors.ends_after_published(topic).await? else { return Ok(false) };
+        self.barriers.push(Barrier { topic_id: topic.id, ends: ends.iter().map(|end| end.stable.get()).collect() });
         Ok(true)
     }
 

@@ -6,8 +6,8 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use serde_json::json;
 use store::{
-    Chunk, Connector, Isolation, KeyId, KeyStatus, Offset, OutgoingRecord, PartitionKey, Publication, ReadError,
-    ReadLimit, Repair, ResyncKey, ResyncPhase, Topic,
+    Chunk, Connector, KeyId, KeyStatus, OutgoingRecord, PartitionKey, Publication, ReadError, Repair, ResyncKey,
+    ResyncPhase, Topic,
 };
 
 use super::{
@@ -16,7 +16,7 @@ use super::{
     summary::{Deletions, Summaries, Summary},
 };
 use crate::{
-    differences::{Barrier, FORMER_KEY, MOVED, RESYNC_HEADER, Resync},
+    differences::{FORMER_KEY, MOVED, RESYNC_HEADER, Resync},
     record::{Record, Schemas, unpack},
     workers::{Context, Result},
 };
@@ -218,12 +218,9 @@ impl Step<'_> {
     async fn start_writing(&mut self) -> Result<bool> {
         let Resync { progress, position } = &mut *self.resync;
         if !progress.dry_run && (position.has_moved_keys || position.publishes_all) {
-            let Some(ends) = self.context.store.connectors.ends_after_published(self.topic).await? else {
+            if !self.state.add_barrier(self.context, self.topic).await? {
                 return Ok(false);
-            };
-            self.state
-                .barriers
-                .push(Barrier { topic_id: self.topic.id, ends: ends.iter().map(|end| end.stable.get()).collect() });
+            }
             self.state.store(self.connector);
         }
         if progress.dry_run || position.unpublished == 0 && !position.publishes_all {
@@ -316,9 +313,8 @@ impl Step<'_> {
     async fn fetch(&self, partition: i32, offset: i64, max_bytes: usize) -> Result<(Vec<Record>, i64)> {
         let (log, key) = (&self.context.store.log, PartitionKey::new(self.topic.id, partition));
         let Some(end) = log.last_ends(&[key]).await?.remove(&key) else { return Ok((Vec::new(), offset)) };
-        let (limit, reader) = (ReadLimit { max_bytes, at_least_one: true }, Isolation::ReadCommitted.into());
-        match Box::pin(log.fetch(key, Offset::new(offset), limit, end, self.topic.config.compacted, reader)).await {
-            Ok(fetched) => unpack(&fetched.records, partition, offset).map_err(|error| {
+        match self.context.fetch(self.topic, partition, offset, max_bytes, end).await {
+            Ok(fetched) => unpack(&fetched, partition, offset).map_err(|error| {
                 store::ConnectorError::Failed(format!("cannot read a record batch of partition {partition}: {error}"))
             }),
             Err(ReadError::OffsetOutOfRange(end)) => Ok((Vec::new(), offset.max(end.start.get()))),

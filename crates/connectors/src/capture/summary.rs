@@ -8,7 +8,7 @@ use store::{KeyId, KeyStatus, ResyncKey, SchemaRef};
 use crate::{
     differences::{MOVED, RESYNC_HEADER},
     layout::avro_name,
-    record::{Lookup, Members, Record, Schemas, Unfit, members},
+    record::{Lookup, Members, Record, Schemas, if_valid, members},
 };
 
 /// A longer identity is replaced by its hash. Short ones keep the index in the order of the table.
@@ -39,14 +39,6 @@ pub(super) struct Deletions {
 fn hash(parts: &[&[u8]]) -> i64 {
     let hash = parts.iter().fold(Sha256::new(), |hash, part| hash.chain_update(part).chain_update([0])).finalize();
     i64::from_be_bytes(std::array::from_fn(|index| hash[index]))
-}
-
-/// A record that cannot be decoded has no result.
-fn if_valid<T>(result: Result<Option<T>, Unfit>) -> Result<Option<T>, Lookup> {
-    match result {
-        Err(Unfit::Needs(lookup)) => Err(lookup),
-        result => Ok(result.ok().flatten()),
-    }
 }
 
 impl Summaries {

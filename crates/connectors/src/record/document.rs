@@ -74,6 +74,14 @@ impl From<String> for Unfit {
     }
 }
 
+/// A key or a value that cannot be decoded has no result.
+pub(crate) fn if_valid<T>(result: Result<Option<T>, Unfit>) -> Result<Option<T>, Lookup> {
+    match result {
+        Err(Unfit::Needs(lookup)) => Err(lookup),
+        result => Ok(result.ok().flatten()),
+    }
+}
+
 pub(crate) fn members(json: &str) -> Option<Members<'_>> {
     serde_json::from_str(json).ok()
 }

@@ -8,10 +8,7 @@ use std::{
 };
 
 use serde_json::json;
-use store::{
-    Backoff, Connector, ConnectorError, Isolation, LogEnd, Offset, PartitionKey, ReadError, ReadLimit, Registration,
-    SinkOffsets, Topic,
-};
+use store::{Backoff, Connector, ConnectorError, LogEnd, PartitionKey, ReadError, Registration, SinkOffsets, Topic};
 use tokio::time::{Instant, timeout};
 
 use super::{
@@ -282,22 +279,12 @@ impl Consumer<'_> {
         if self.barrier.as_ref().is_some_and(|barrier| offset >= barrier.end(partition)) {
             return Ok(0);
         }
-        let log = &self.context.store.log;
-        let read = |offset: i64, max_bytes: usize| {
-            let limit = ReadLimit { max_bytes, at_least_one: true };
-            Box::pin(log.fetch(
-                key,
-                Offset::new(offset),
-                limit,
-                end,
-                topic.config.compacted,
-                Isolation::ReadCommitted.into(),
-            ))
-        };
+        let context = self.context;
+        let read = |offset: i64, max_bytes: usize| context.fetch(topic, partition, offset, max_bytes, end);
         let item =
             |offset, next_offset, record| Item { partition, offset, next_offset, record, changes: Ok(Vec::new()) };
         let batches = match read(offset, max_bytes).await {
-            Ok(fetched) => fetched.records,
+            Ok(batches) => batches,
             Err(ReadError::Store(error)) => return Err(error.into()),
             Err(ReadError::OffsetOutOfRange(end)) if offset < end.start.get() => {
                 self.note_gap(partition, offset, end.start.get());
@@ -327,9 +314,8 @@ impl Consumer<'_> {
             };
             match fetched {
                 Ok(fetched) => {
-                    bytes += fetched.records.len();
-                    let earlier =
-                        unpack(&fetched.records, partition, from).into_iter().flat_map(|(records, _)| records);
+                    bytes += fetched.len();
+                    let earlier = unpack(&fetched, partition, from).into_iter().flat_map(|(records, _)| records);
                     items.extend(
                         earlier.filter(|record| record.offset < offset).map(|record| item(None, offset, Some(record))),
                     );

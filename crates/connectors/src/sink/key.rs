@@ -11,7 +11,7 @@ use super::{
 use crate::{
     decimal,
     layout::{ColumnDefault, Kind},
-    record::{Dialect, Document, Record, Unfit, members},
+    record::{Dialect, Document, Record, Unfit, if_valid, members},
 };
 
 /// The sizes of Java's Integer and Long, whose bytes can all be digits.
@@ -92,10 +92,7 @@ impl Mapper<'_> {
 
     /// A column of the primary key that the fields of the record's key lack.
     pub(super) fn column_outside_key(&mut self, record: &Record) -> Result<Option<usize>, Unfit> {
-        let key = match self.decode_key(record) {
-            Err(Unfit::Invalid(_)) => None,
-            key => key?,
-        };
+        let key = if_valid(self.decode_key(record)).map_err(Unfit::Needs)?;
         let Some(fields) = key.as_ref().and_then(|key| members(&key.text)) else { return Ok(None) };
         let filled = Vec::from_iter(fields.keys().flat_map(|field| self.table.columns_of(field, true)));
         Ok(self.table.key.iter().copied().find(|position| !filled.contains(position)))
@@ -155,10 +152,7 @@ impl Mapper<'_> {
         if meaning.is_row_key == Some(false) {
             return Ok(());
         }
-        let key = match self.decode_key(record) {
-            Err(Unfit::Invalid(_)) => None,
-            key => key?,
-        };
+        let key = if_valid(self.decode_key(record)).map_err(Unfit::Needs)?;
         let (mut of_key, fields) = (vec![Cell::Omitted; cells.len()], key.as_ref().and_then(|key| members(&key.text)));
         match (&key, &fields, &table.key[..]) {
             (Some(key), Some(fields), _) => {

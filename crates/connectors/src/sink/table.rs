@@ -121,7 +121,7 @@ impl Table {
     }
 
     pub(super) fn has_column(&self, name: &str) -> bool {
-        self.columns.get(name).is_some_and(Option::is_some)
+        self.column(name).is_some()
     }
 
     /// The columns that a field can fill. `is_avro`: its name may have underscores for other characters.
