@@ -113,6 +113,19 @@ key was taken after the snapshot.
 
 Privileges: `EXECUTE`.';
 
+COMMENT ON FUNCTION __SCHEMA__.__PREFIX___enqueue_many IS
+'Adds one job for each element of `values`, as `enqueue` does, and returns one row for each in the
+same order. `is_duplicate` is true if another job holds the unique key; `id` is then that job''s.
+
+- `keys`, `run_times`, `priorities`, `unique_keys`: NULL, or one element for each job. A NULL element
+  selects the default of `enqueue`.
+- `unique_for`: Applies to all unique keys. Concurrent calls claim them in the same order, so they do
+  not deadlock.
+
+Errors: Those of `enqueue`, and 22023 if the arrays differ in length. An error adds no job.
+
+Privileges: `EXECUTE`.';
+
 COMMENT ON FUNCTION __SCHEMA__.__PREFIX___cancel IS
 'Removes a job, frees its unique key and returns true. It returns false if the job is unknown, was
 converted to the `batches` format, or has been received by a worker of any group. A share group

@@ -234,6 +234,7 @@ CREATE TABLE queue.metadata_queue_kafka_job (
     PRIMARY KEY (id)
 ) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
 CREATE INDEX metadata_queue_kafka_job_due ON queue.metadata_queue_kafka_job (topic_id, priority, run_at, id);
+CREATE INDEX metadata_queue_kafka_job_run_at ON queue.metadata_queue_kafka_job (run_at);
 
 CREATE SEQUENCE queue.metadata_queue_kafka_lastval_seq AS bigint START 0;
 
@@ -300,24 +301,42 @@ CREATE TABLE queue.metadata_queue_kafka_outbox (
     deliver_at timestamptz,
     binary_key bytea,
     job_id bigint,
+    is_first boolean DEFAULT true,
     PRIMARY KEY (transaction_id, topic_id, partition_id, id)
 ) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
 CREATE INDEX metadata_queue_kafka_outbox_job ON queue.metadata_queue_kafka_outbox (job_id) WHERE job_id IS NOT NULL;
 
-CREATE TABLE queue.metadata_queue_kafka_outbox_commit (
+CREATE TABLE queue.metadata_queue_kafka_outbox_cursor (
+    number bigint NOT NULL,
+    written_by xid NOT NULL,
+    started_at timestamptz NOT NULL,
+    old_prepared bigint NOT NULL,
+    ended int8multirange NOT NULL,
+    last_position bigint NOT NULL,
+    topic_ids bigint[] NOT NULL,
+    partition_ids integer[] NOT NULL,
+    positions bigint[] NOT NULL,
+    first_ids bigint[] NOT NULL,
+    priorities integer[] NOT NULL,
+    PRIMARY KEY (number)
+) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02, vacuum_truncate=false);
+
+CREATE TABLE queue.metadata_queue_kafka_outbox_order (
     transaction_id xid8 NOT NULL,
-    topic_id bigint NOT NULL,
-    partition_id integer NOT NULL,
-    "position" bigint,
+    "position" bigint NOT NULL,
+    slot smallint NOT NULL DEFAULT (COALESCE(pg_sequence_last_value('queue.metadata_queue_kafka_outbox_slot_seq'::regclass), 0::bigint) % 2::bigint),
+    priority smallint,
+    partition_id integer,
+    topic_id bigint,
     commit_order bigint,
     is_requeued boolean,
     is_prepared boolean,
     precedes xid8[],
-    priority smallint,
-    PRIMARY KEY (transaction_id, topic_id, partition_id)
-) WITH (fillfactor=50, autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
-CREATE INDEX metadata_queue_kafka_outbox_commit_position ON queue.metadata_queue_kafka_outbox_commit (topic_id, partition_id, "position") WHERE "position" IS NOT NULL;
-CREATE INDEX metadata_queue_kafka_outbox_commit_unordered ON queue.metadata_queue_kafka_outbox_commit (transaction_id) WHERE "position" IS NULL;
+    PRIMARY KEY (transaction_id, "position", slot)
+) PARTITION BY LIST (slot);
+CREATE INDEX metadata_queue_kafka_outbox_order_entry ON queue.metadata_queue_kafka_outbox_order (topic_id, partition_id, "position") WHERE topic_id IS NOT NULL;
+
+CREATE SEQUENCE queue.metadata_queue_kafka_outbox_slot_seq AS bigint START 1;
 
 CREATE TABLE queue.metadata_queue_kafka_partition (
     topic_id bigint NOT NULL,
@@ -408,6 +427,15 @@ CREATE TABLE queue.metadata_queue_kafka_queue_delivery (
     PRIMARY KEY (queue_id, id)
 ) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
 
+CREATE TABLE queue.metadata_queue_kafka_queue_floor (
+    queue_id bigint NOT NULL,
+    number bigint NOT NULL,
+    first_seq bigint NOT NULL,
+    due_at timestamptz NOT NULL,
+    delivery_id bigint NOT NULL,
+    PRIMARY KEY (queue_id, number)
+) WITH (autovacuum_vacuum_threshold=500, autovacuum_vacuum_scale_factor=0.02);
+
 CREATE TABLE queue.metadata_queue_kafka_queue_key (
     queue_id bigint NOT NULL,
     delivery_id bigint NOT NULL,
@@ -427,6 +455,7 @@ CREATE TABLE queue.metadata_queue_kafka_queue_layout (
     upper_times timestamptz[] NOT NULL,
     last_seqs bigint[],
     backdated_rows bigint NOT NULL,
+    start_seq bigint,
     PRIMARY KEY (topic_id, partition_id),
     FOREIGN KEY (topic_id) REFERENCES queue.metadata_queue_topic(id) ON DELETE CASCADE
 );

@@ -38,7 +38,7 @@ func newJobSystem(kind string, workers []worker) jobSystem {
 			"SELECT pgmq.send_batch($1, $2::text[]::jsonb[])"}
 	default:
 		return sqlJobs{connectPool(*producers), workers, "SELECT queue.metadata_queue_enqueue($1, $2::text::jsonb)",
-			"SELECT queue.metadata_queue_enqueue($1, value) FROM unnest($2::text[]::jsonb[]) value"}
+			"SELECT id FROM queue.metadata_queue_enqueue_many($1, $2::text[]::jsonb[])"}
 	}
 }
 

@@ -2,41 +2,6 @@
 --
 -- A job is in kafka_job until it is due, then in the outbox, and then the row of message that has its ID.
 
--- step: the headers of a job's record
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_job_headers(id bigint)
-RETURNS jsonb
-LANGUAGE sql STABLE AS $$
-    SELECT jsonb_build_array(jsonb_build_object('key', 'pgqueue.job.id', 'v', encode(convert_to($1::text, 'UTF8'), 'base64')))
-$$;
-
--- step: the partition of a job
--- Jobs without a key are spread over all partitions.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_job_partition(id bigint, key text, partitioner text, partition_count int)
-RETURNS int
-LANGUAGE sql STABLE AS $$
-    SELECT CASE WHEN $2 IS NULL THEN (hashint8($1) & 2147483647) % $4 ELSE __SCHEMA__.__PREFIX___kafka_choose_partition($2, $3, $4, NULL) END
-$$;
-
--- step: storing a job until it is due, or sending it
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_place_job(job __SCHEMA__.__PREFIX___kafka_job, partitioner text, partition_count int)
-RETURNS void
-LANGUAGE plpgsql VOLATILE AS $$
-DECLARE
-    this   xid8;
-    chosen int;
-BEGIN
-    IF job.run_at > clock_timestamp() THEN
-        INSERT INTO __SCHEMA__.__PREFIX___kafka_job VALUES (job.*);
-        RETURN;
-    END IF;
-    this := __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id());
-    chosen := __SCHEMA__.__PREFIX___kafka_job_partition(job.id, job.key, partitioner, partition_count);
-    INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id, priority) VALUES (this, job.topic_id, chosen, job.priority) ON CONFLICT DO NOTHING;
-    INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox (transaction_id, topic_id, partition_id, key, value, headers, priority, job_id)
-    VALUES (this, job.topic_id, chosen, job.key, job.value, __SCHEMA__.__PREFIX___kafka_job_headers(job.id) || coalesce(job.headers, '[]'), job.priority, job.id);
-END
-$$;
-
 -- step: claiming a unique key for a job
 -- Returns the ID of the job that has the key. Waits for a transaction that is claiming the same key.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_claim_unique_key(claim __SCHEMA__.__PREFIX___kafka_unique_key)
@@ -102,49 +67,81 @@ BEGIN
 END
 $$;
 
+-- step: enqueue_many
+-- Every caller claims unique keys in the order of their hashes, so two batches do not deadlock.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___enqueue_many(topic text, "values" jsonb[], keys text[] DEFAULT NULL, run_times timestamptz[] DEFAULT NULL,
+    priorities int[] DEFAULT NULL, unique_keys text[] DEFAULT NULL, unique_for interval DEFAULT NULL)
+RETURNS TABLE (id bigint, is_duplicate boolean)
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_seqscan = off
+SET jit = off
+AS $$
+DECLARE
+    jobs     CONSTANT int := coalesce(cardinality($2), 0);
+    payloads bytea[] := ARRAY(SELECT convert_to(unnest($2)::text, 'UTF8'));
+    -- The header with the job's ID has at most 35 bytes.
+    target   CONSTANT record := __SCHEMA__.__PREFIX___kafka_validate_send($1, keys, payloads, NULL, NULL, priorities, NULL, 35);
+    ids      bigint[];
+    holders  bigint[];
+    claim    record;
+BEGIN
+    IF array_position(payloads, NULL) IS NOT NULL THEN
+        RAISE EXCEPTION 'value must not be NULL' USING ERRCODE = 'null_value_not_allowed', HINT = 'Pass ''{}'' for a job without arguments.';
+    ELSIF jobs <> ANY (ARRAY[cardinality(run_times), cardinality(priorities), cardinality(unique_keys)]) THEN
+        RAISE EXCEPTION 'run_times, priorities and unique_keys must each be NULL or have one element for each of the % values', jobs
+            USING ERRCODE = 'invalid_parameter_value';
+    ELSIF '' = ANY (unique_keys) THEN
+        RAISE EXCEPTION 'unique_key must not be empty' USING ERRCODE = 'invalid_parameter_value', HINT = 'Pass NULL for a job that need not be unique.';
+    ELSIF jobs = 0 THEN
+        RETURN;
+    ELSIF unique_for IS NOT NULL THEN
+        PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_interval('unique_for', unique_for, '1 microsecond');
+        IF unique_keys IS NULL THEN
+            RAISE EXCEPTION 'unique_for requires a unique_key' USING ERRCODE = 'invalid_parameter_value';
+        END IF;
+    END IF;
+    IF run_times IS NOT NULL THEN
+        run_times := ARRAY(SELECT unnest(run_times));
+        PERFORM __SCHEMA__.__PREFIX___kafka_check_run_at(t) FROM unnest(run_times) t WHERE t IS NOT NULL;
+    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_storage(target.staged_bytes);
+    ids := ARRAY(SELECT nextval('__SCHEMA__.__PREFIX___message_id_seq') FROM generate_series(1, jobs));
+    holders := ids;
+    IF unique_keys IS NOT NULL THEN
+        FOR claim IN SELECT k.number, sha256(convert_to(k.key, 'UTF8')) AS hash FROM unnest(unique_keys) WITH ORDINALITY k(key, number)
+                      WHERE k.key IS NOT NULL ORDER BY hash, k.number LOOP
+            holders[claim.number] := __SCHEMA__.__PREFIX___kafka_claim_unique_key(ROW(target.topic_id,
+                coalesce(clock_timestamp() + unique_for, greatest(run_times[claim.number], clock_timestamp()) + interval '24 hours'),
+                ids[claim.number], unique_for IS NULL, claim.hash));
+        END LOOP;
+    END IF;
+    IF holders = ids THEN
+        PERFORM __SCHEMA__.__PREFIX___kafka_stage(target.topic_id, payloads, keys, priorities => priorities, job_ids => ids, run_times => run_times,
+            partition_count => target.partition_count, partitioner => target.partitioner);
+    ELSE
+        PERFORM __SCHEMA__.__PREFIX___kafka_stage(target.topic_id, array_agg(j.value), array_agg(j.key), priorities => array_agg(j.priority),
+                    job_ids => array_agg(j.job_id), run_times => array_agg(j.run_at))
+           FROM unnest(payloads, keys, priorities, ids, run_times, holders) j(value, key, priority, job_id, run_at, holder)
+          WHERE j.holder = j.job_id HAVING count(*) > 0;
+    END IF;
+    RETURN QUERY SELECT j.holder, j.holder <> j.job_id FROM (SELECT unnest(holders) AS holder, unnest(ids) AS job_id) j;
+END
+$$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___enqueue_many FROM PUBLIC;
+
 -- step: enqueue
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___enqueue(topic text, value jsonb, key text DEFAULT NULL, run_at timestamptz DEFAULT NULL,
     priority int DEFAULT NULL, unique_key text DEFAULT NULL, unique_for interval DEFAULT NULL)
 RETURNS bigint
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-SET jit = off
 AS $$
-DECLARE
-    payload CONSTANT bytea := convert_to(value::text, 'UTF8');
-    -- The header with the job's ID has at most 35 bytes.
-    target  CONSTANT record := __SCHEMA__.__PREFIX___kafka_validate_send($1, NULL, NULL, $5, NULL,
-        coalesce(length(convert_to($3, 'UTF8')), 0) + coalesce(length(payload), 0) + 35, $3 IS NOT NULL, $3 IS NULL);
-    id      bigint;
-    holder  bigint;
 BEGIN
-    IF value IS NULL THEN
-        RAISE EXCEPTION 'value must not be NULL' USING ERRCODE = 'null_value_not_allowed', HINT = 'Pass ''{}'' for a job without arguments.';
-    ELSIF unique_key = '' THEN
-        RAISE EXCEPTION 'unique_key must not be empty' USING ERRCODE = 'invalid_parameter_value', HINT = 'Pass NULL for a job that need not be unique.';
-    ELSIF unique_for IS NOT NULL THEN
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_interval('unique_for', unique_for, '1 microsecond');
-        IF unique_key IS NULL THEN
-            RAISE EXCEPTION 'unique_for requires a unique_key' USING ERRCODE = 'invalid_parameter_value';
-        END IF;
-    END IF;
-    IF run_at IS NOT NULL THEN
-        PERFORM __SCHEMA__.__PREFIX___kafka_check_run_at(run_at);
-    END IF;
-    PERFORM __SCHEMA__.__PREFIX___kafka_check_storage(length(payload));
-    id := nextval('__SCHEMA__.__PREFIX___message_id_seq');
-    IF unique_key IS NOT NULL THEN
-        holder := __SCHEMA__.__PREFIX___kafka_claim_unique_key(ROW(target.topic_id,
-            coalesce(clock_timestamp() + unique_for, greatest(run_at, clock_timestamp()) + interval '24 hours'), id, unique_for IS NULL,
-            sha256(convert_to(unique_key, 'UTF8'))));
-        IF holder <> id THEN
-            RETURN holder;
-        END IF;
-    END IF;
-    PERFORM __SCHEMA__.__PREFIX___kafka_place_job(ROW(id, target.topic_id, run_at, coalesce(priority, {DEFAULT_PRIORITY})::smallint, key, payload, NULL::jsonb),
-        target.partitioner, target.partition_count);
-    RETURN id;
+    RETURN (SELECT j.id FROM __SCHEMA__.__PREFIX___enqueue_many(topic, ARRAY[value], ARRAY[key], nullif(ARRAY[run_at], '{NULL}'), ARRAY[priority],
+        nullif(ARRAY[unique_key], '{NULL}'), unique_for) j);
 END
 $$;
 
@@ -178,7 +175,10 @@ BEGIN
     SELECT m.topic_id, m.partition_id, m.enqueue_seq AS seq, m.enqueued_at, m.priority, m.payload, m.headers, t.topic_name,
            CASE WHEN coalesce(m.kafka_flags & {FLAG_NULL_KEY}, 0) = 0 THEN m.routing_key END AS key
       INTO stored
-      FROM (SELECT * FROM __SCHEMA__.__PREFIX___message m WHERE m.id = job_id AND m.priority + 0 >= 0 AND m.headers->0 = __SCHEMA__.__PREFIX___kafka_job_headers(job_id)->0 LIMIT 1) m
+      -- An ID names no log, so the recent time partitions are searched first.
+      FROM (SELECT m.* FROM (VALUES (__SCHEMA__.__PREFIX___kafka_queue_recent_start(), timestamptz 'infinity'), ('-infinity', __SCHEMA__.__PREFIX___kafka_queue_recent_start())) r(since, until),
+                   LATERAL (SELECT * FROM __SCHEMA__.__PREFIX___message m WHERE m.id = job_id AND m.enqueued_at >= r.since AND m.enqueued_at < r.until
+                               AND m.priority + 0 >= 0 AND m.headers->0 = __SCHEMA__.__PREFIX___kafka_job_headers(job_id)->0 LIMIT 1) m LIMIT 1) m
       JOIN __SCHEMA__.__PREFIX___topic t ON t.id = m.topic_id AND t.kafka_deleted_at IS NULL;
     IF NOT FOUND THEN
         RETURN NULL;
@@ -299,7 +299,8 @@ BEGIN
     PERFORM __SCHEMA__.__PREFIX___kafka_check_run_at(run_at);
     job := __SCHEMA__.__PREFIX___kafka_withdraw_job(id);
     job.run_at := run_at;
-    PERFORM __SCHEMA__.__PREFIX___kafka_place_job(job, (__SCHEMA__.__PREFIX___kafka_topic_defaults() || t.kafka_config)->>'pgqueue.partitioner', t.partition_count) FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = job.topic_id;
+    PERFORM __SCHEMA__.__PREFIX___kafka_stage(job.topic_id, ARRAY[job.value], ARRAY[job.key], priorities => ARRAY[job.priority::int], job_ids => ARRAY[job.id],
+        run_times => ARRAY[run_at], shared_headers => job.headers) WHERE job.id IS NOT NULL;
     UPDATE __SCHEMA__.__PREFIX___kafka_unique_key u SET expires_at = greatest(job.run_at, clock_timestamp()) + interval '24 hours' WHERE u.job_id = job.id AND u.follows_job;
     RETURN job.topic_id;
 END
@@ -335,8 +336,10 @@ REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___reschedule FROM PUBLIC;
 
 -- step: moving due jobs to the outbox
 -- Each topic's first max_jobs by run time, and the jobs without a key among the first max_jobs of its most urgent due priority. Also
--- deletes the jobs of deleted topics. Returns the number of jobs that it has moved or deleted.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_send_due_jobs(max_jobs int)
+-- deletes the jobs of deleted topics. Returns the number of jobs that it has moved or deleted. The caller may know that no job has
+-- a run time up to "after"; the scans then skip the deleted jobs that an old snapshot keeps.
+DROP FUNCTION IF EXISTS __SCHEMA__.__PREFIX___kafka_send_due_jobs(int);
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_send_due_jobs(max_jobs int, after timestamptz DEFAULT '-infinity')
 RETURNS bigint
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
@@ -352,7 +355,6 @@ DECLARE
     at        CONSTANT timestamptz := clock_timestamp();
     lane      record;
     target    record;
-    this      xid8;
     moved     bigint;
     total     bigint := 0;
     last_sent bigint;
@@ -362,39 +364,37 @@ BEGIN
         RETURN 0;
     END IF;
     FOR lane IN
-        WITH RECURSIVE found(topic_id, priority, run_at) AS (
-            SELECT 0::bigint, 0::smallint, NULL::timestamptz
+        WITH RECURSIVE recent AS MATERIALIZED (
+            SELECT j.topic_id, j.priority, j.run_at FROM __SCHEMA__.__PREFIX___kafka_job j WHERE isfinite(after) AND j.run_at > after AND j.run_at <= at ORDER BY j.run_at LIMIT max_jobs
+        ), found(topic_id, priority, run_at) AS (
+            -- A skip scan, so that one topic's backlog does not hide the others.
+            SELECT 0::bigint, 0::smallint, NULL::timestamptz WHERE NOT isfinite(after) OR (SELECT count(*) FROM recent) = max_jobs
             UNION ALL
             SELECT j.* FROM found f CROSS JOIN LATERAL (
-                   SELECT j.topic_id, j.priority, j.run_at FROM __SCHEMA__.__PREFIX___kafka_job j WHERE (j.topic_id, j.priority) > (f.topic_id, f.priority)
+                   SELECT j.topic_id, j.priority, j.run_at FROM __SCHEMA__.__PREFIX___kafka_job j WHERE (j.topic_id, j.priority) > (f.topic_id, f.priority) AND j.run_at > after
                     ORDER BY j.topic_id, j.priority, j.run_at LIMIT 1) j)
-        SELECT * FROM found f WHERE f.run_at IS NOT NULL
+        SELECT l.topic_id, l.priority, min(l.run_at) AS run_at FROM (TABLE found UNION ALL TABLE recent) l WHERE l.run_at IS NOT NULL GROUP BY 1, 2 ORDER BY 1, 2
     LOOP
         CONTINUE WHEN lane.topic_id = last_sent;
-        SELECT t.partition_count, t.kafka_config INTO target FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = lane.topic_id AND t.kafka_deleted_at IS NULL;
+        SELECT t.partition_count INTO target FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = lane.topic_id AND t.kafka_deleted_at IS NULL;
         CONTINUE WHEN FOUND AND lane.run_at > at;
-        this := __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id());
         WITH due AS MATERIALIZED (
             SELECT d.* FROM generate_series(lane.priority, {MAX_PRIORITY}) p, LATERAL (
                    SELECT d.ctid AS location, d.run_at, d.id, d.key IS NULL AND d.priority = lane.priority AS may_pass FROM __SCHEMA__.__PREFIX___kafka_job d
-                    WHERE d.topic_id = lane.topic_id AND d.priority = p::smallint AND d.run_at <= CASE WHEN target.partition_count IS NULL THEN 'infinity' ELSE at END
+                    WHERE d.topic_id = lane.topic_id AND d.priority = p::smallint AND d.run_at > after
+                      AND d.run_at <= CASE WHEN target.partition_count IS NULL THEN 'infinity' ELSE at END
                     ORDER BY d.run_at, d.id LIMIT max_jobs FOR UPDATE SKIP LOCKED) d
         ), deleted AS (
             DELETE FROM __SCHEMA__.__PREFIX___kafka_job j WHERE j.ctid = ANY (ARRAY(
                 (SELECT d.location FROM due d ORDER BY d.run_at, d.id LIMIT max_jobs) UNION ALL SELECT d.location FROM due d WHERE d.may_pass))
             RETURNING j.*
-        ), sent AS (
-            INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox AS o (transaction_id, topic_id, partition_id, key, value, headers, priority, job_id)
-            SELECT this, j.topic_id,
-                   __SCHEMA__.__PREFIX___kafka_job_partition(j.id, j.key, (SELECT (__SCHEMA__.__PREFIX___kafka_topic_defaults() || target.kafka_config)->>'pgqueue.partitioner'), target.partition_count),
-                   j.key, j.value, __SCHEMA__.__PREFIX___kafka_job_headers(j.id) || coalesce(j.headers, '[]'), j.priority, j.id
-              FROM deleted j WHERE target.partition_count IS NOT NULL ORDER BY j.run_at, j.id
-            RETURNING o.partition_id, o.priority
-        ), registered AS (
-            INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id, priority)
-            SELECT this, lane.topic_id, s.partition_id, max(s.priority) FROM sent s GROUP BY s.partition_id ON CONFLICT DO NOTHING
         )
-        SELECT count(*) INTO moved FROM deleted;
+        SELECT coalesce(sum(CASE WHEN target.partition_count IS NULL THEN cardinality(b.ids) ELSE __SCHEMA__.__PREFIX___kafka_stage(
+                   lane.topic_id, b."values", b.keys, headers => b.headers, priorities => b.priorities, job_ids => b.ids) END), 0) INTO moved
+          FROM (SELECT array_agg(j.id ORDER BY j.bytes) AS ids, array_agg(j.value ORDER BY j.bytes) AS "values", array_agg(j.key ORDER BY j.bytes) AS keys,
+                       array_agg(j.headers ORDER BY j.bytes) AS headers, array_agg(j.priority::int ORDER BY j.bytes) AS priorities
+                  FROM (SELECT j.*, sum(1 + length(j.value)) OVER (ORDER BY j.run_at, j.id) AS bytes FROM deleted j) j
+                 GROUP BY j.bytes / {STAGED_ARRAY_BYTES} ORDER BY min(j.bytes)) b;
         total := total + moved;
         last_sent := CASE WHEN moved > 0 THEN lane.topic_id END;
         EXIT WHEN clock_timestamp() > at + interval '2 seconds';

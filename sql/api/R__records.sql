@@ -24,6 +24,10 @@ DECLARE
     payload   bytea;
     left_over int := max;
     told      int;
+    layout    __SCHEMA__.__PREFIX___kafka_queue_layout;
+    end_seq   bigint;
+    since     timestamptz;
+    until     timestamptz;
 BEGIN
     SELECT t.id, greatest(p.log_start_seq, 1, from_offset + 1) INTO of_topic, first_seq
       FROM __SCHEMA__.__PREFIX___topic t
@@ -32,10 +36,20 @@ BEGIN
     IF NOT FOUND THEN
         RAISE EXCEPTION 'partition % of topic "%" does not exist', $2, $1 USING ERRCODE = 'undefined_object';
     END IF;
-    FOR row IN SELECT m.*, coalesce(m.kafka_flags, 0) AS flags,
+    IF has_table_privilege('__SCHEMA__.__PREFIX___kafka_queue_layout', 'SELECT') THEN
+        -- The subquery finds nothing; it adds the time partitions to the plan.
+        SELECT * INTO layout FROM __SCHEMA__.__PREFIX___kafka_log_layout(of_topic, $2) WHERE NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___message m WHERE m.enqueued_at = since);
+    END IF;
+    <<parts>>
+    WHILE first_seq < 9223372036854775807 LOOP
+      end_seq := coalesce(layout.end_seqs[width_bucket(first_seq, layout.end_seqs) + 1], 9223372036854775807);
+      since := __SCHEMA__.__PREFIX___kafka_queue_since(layout, first_seq, 5);
+      until := __SCHEMA__.__PREFIX___kafka_queue_until(layout, first_seq);
+      FOR row IN SELECT m.*, coalesce(m.kafka_flags, 0) AS flags,
                       coalesce(m.kafka_timestamp, floor(extract(epoch FROM m.enqueued_at) * 1000)::bigint) AS ms
                  FROM __SCHEMA__.__PREFIX___message m
-                WHERE m.topic_id = of_topic AND m.partition_id = $2 AND m.enqueue_seq >= first_seq
+                WHERE m.topic_id = of_topic AND m.partition_id = $2 AND m.enqueue_seq >= first_seq AND m.enqueue_seq < end_seq
+                  AND (m.enqueued_at >= since AND m.enqueued_at < until OR m.enqueued_at >= layout.recent_from)
                   AND (m.priority >= 0 OR m.kafka_flags & {FLAG_BATCH|FLAG_ABORTED} = {FLAG_BATCH})
                   AND m.enqueue_seq < coalesce(__SCHEMA__.__PREFIX___kafka_first_open(of_topic, $2), 9223372036854775807)
                 ORDER BY m.enqueue_seq LIMIT $4 LOOP
@@ -64,7 +78,9 @@ BEGIN
         END IF;
         GET DIAGNOSTICS told = ROW_COUNT;
         left_over := left_over - told;
-        EXIT WHEN left_over <= 0;
+        EXIT parts WHEN left_over <= 0;
+      END LOOP;
+      first_seq := end_seq;
     END LOOP;
 END
 $$;

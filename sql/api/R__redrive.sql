@@ -47,7 +47,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_redrive_letter_logs(grp t
 RETURNS TABLE (topic_id bigint, partition_id int, first_seq bigint, end_seq bigint)
 LANGUAGE sql STABLE AS $$
     SELECT t.id, p.id, e.log_start_seq, e.next_seq
-      FROM __SCHEMA__.__PREFIX___topic t, generate_series(0, t.partition_count - 1) p(id), __SCHEMA__.__PREFIX___kafka_log_end(t.id, p.id) e
+      FROM __SCHEMA__.__PREFIX___topic t, generate_series(0, t.partition_count - 1) p(id), __SCHEMA__.__PREFIX___kafka_log_span(t.id, p.id, NULL) e
      WHERE t.id = ANY (ARRAY(SELECT DISTINCT r.letter_topic_id FROM __SCHEMA__.__PREFIX___kafka_redrive_records($1, $2, $3, $4) r))
        AND t.kafka_deleted_at IS NULL AND e.log_start_seq < e.next_seq
        AND (SELECT coalesce((__SCHEMA__.__PREFIX___kafka_topic_defaults() || coalesce(s.kafka_config, '{}'))->>'cleanup.policy', '') NOT LIKE '%compact%'
@@ -129,17 +129,14 @@ LANGUAGE sql VOLATILE AS $$
         DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_dead d
          WHERE d.ctid = ANY (ARRAY(SELECT (SELECT e.ctid FROM __SCHEMA__.__PREFIX___kafka_queue_dead e WHERE e.queue_id = c.queue_id AND e.seq = c.seq) FROM copies c))
         RETURNING d.queue_id, d.seq
-    ), sent AS (
-        INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox (transaction_id, topic_id, partition_id, binary_key, value, headers, priority)
-        SELECT __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id()), $2, c.partition_id, c.key, c.value, c.headers, nullif(c.priority, {DEFAULT_PRIORITY})
-          -- IS TRUE makes this a hash lookup instead of a join, whose plan would depend on row estimates.
-          FROM copies c WHERE ((c.queue_id, c.seq) IN (SELECT * FROM revived)) IS TRUE
-         ORDER BY c.partition_id, c.seq
-        RETURNING transaction_id, topic_id, partition_id
-    ), registered AS (
-        INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id) SELECT DISTINCT * FROM sent ON CONFLICT DO NOTHING
     )
-    SELECT count(*) FROM sent
+    SELECT coalesce(sum(__SCHEMA__.__PREFIX___kafka_stage($2, b."values", binary_keys => b.keys, headers => b.headers, partitions => b.partitions, priorities => b.priorities)), 0)
+      FROM (SELECT array_agg(c.value ORDER BY c.bytes) AS "values", array_agg(c.key ORDER BY c.bytes) AS keys, array_agg(c.headers ORDER BY c.bytes) AS headers,
+                   array_agg(c.partition_id ORDER BY c.bytes) AS partitions, array_agg(c.priority::int ORDER BY c.bytes) AS priorities
+              FROM (SELECT c.*, sum(1 + coalesce(length(c.value), 0)) OVER (ORDER BY c.partition_id, c.seq) AS bytes
+                      -- IS TRUE makes this a hash lookup instead of a join, whose plan would depend on row estimates.
+                      FROM copies c WHERE ((c.queue_id, c.seq) IN (SELECT * FROM revived)) IS TRUE) c
+             GROUP BY c.bytes / {STAGED_ARRAY_BYTES} ORDER BY min(c.bytes)) b
 $$;
 
 -- step: one batch of a redrive

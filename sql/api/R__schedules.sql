@@ -1,14 +1,12 @@
 -- Recurring jobs (docs/jobs.md; queues.md section 10).
 
 -- step: validating the job of a tick
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_validate_tick(schedule __SCHEMA__.__PREFIX___kafka_schedule,
-    OUT topic_id bigint, OUT partition_count int, OUT partitioner text, OUT headers jsonb)
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_validate_job(schedule __SCHEMA__.__PREFIX___kafka_schedule, OUT topic_id bigint, OUT headers jsonb)
 LANGUAGE sql VOLATILE AS $$
     -- The header with the job's ID has at most 35 bytes.
-    SELECT v.topic_id, v.partition_count, v.partitioner, v.stored_headers FROM __SCHEMA__.__PREFIX___kafka_validate_send($1.topic,
+    SELECT v.topic_id, v.stored_headers FROM __SCHEMA__.__PREFIX___kafka_validate_send($1.topic, ARRAY[$1.key], ARRAY[convert_to($1.value::text, 'UTF8')],
         jsonb_build_object('pgqueue.schedule.name', $1.name, 'pgqueue.schedule.time', to_char($1.due_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"')),
-        NULL, $1.priority, NULL, coalesce(length(convert_to($1.key, 'UTF8')), 0) + length(convert_to($1.value::text, 'UTF8')) + 35,
-        $1.key IS NOT NULL, $1.key IS NULL) v
+        NULL, ARRAY[$1.priority::int], NULL, 35) v
 $$;
 
 -- step: schedule
@@ -29,7 +27,7 @@ BEGIN
     ELSIF value IS NULL THEN
         RAISE EXCEPTION 'value must not be NULL' USING ERRCODE = 'null_value_not_allowed', HINT = 'Pass ''{}'' for a job without arguments.';
     END IF;
-    PERFORM __SCHEMA__.__PREFIX___kafka_check_cron(cron), __SCHEMA__.__PREFIX___kafka_check_time_zone(time_zone), __SCHEMA__.__PREFIX___kafka_validate_tick(wanted);
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_cron(cron), __SCHEMA__.__PREFIX___kafka_check_time_zone(time_zone), __SCHEMA__.__PREFIX___kafka_validate_job(wanted);
     LOOP
         -- An identical call locks nothing, so it delays no tick and does not conflict with one.
         SELECT * INTO stored FROM __SCHEMA__.__PREFIX___kafka_schedule s WHERE s.name = wanted.name;
@@ -115,13 +113,13 @@ BEGIN
         EXIT send WHEN NOT stored.is_tick;
         -- The block writes nothing, so it uses no subtransaction ID. Any other error leaves the tick due.
         BEGIN
-            target := __SCHEMA__.__PREFIX___kafka_validate_tick(stored);
+            target := __SCHEMA__.__PREFIX___kafka_validate_job(stored);
         EXCEPTION WHEN undefined_object OR program_limit_exceeded OR data_exception THEN
             failure := SQLERRM;
             EXIT send;
         END;
-        PERFORM __SCHEMA__.__PREFIX___kafka_place_job(ROW(nextval('__SCHEMA__.__PREFIX___message_id_seq'), target.topic_id, NULL::timestamptz, stored.priority::smallint,
-            stored.key, convert_to(stored.value::text, 'UTF8'), target.headers), target.partitioner, target.partition_count);
+        PERFORM __SCHEMA__.__PREFIX___kafka_stage(target.topic_id, ARRAY[convert_to(stored.value::text, 'UTF8')], ARRAY[stored.key], priorities => ARRAY[stored.priority::int],
+            job_ids => ARRAY[nextval('__SCHEMA__.__PREFIX___message_id_seq')], shared_headers => target.headers);
         stored.last_run_at := stored.due_at;
     END;
     -- The caller can be a gateway of an earlier release.

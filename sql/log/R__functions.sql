@@ -5,11 +5,10 @@
 -- modulo 2^62. Whoever appends to a partition holds pg_advisory_xact_lock of it to the commit.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_lock_key(topic_id bigint, partition_id int)
 RETURNS bigint
-LANGUAGE sql
-IMMUTABLE STRICT PARALLEL SAFE
-AS $$
-    SELECT ('x' || encode(substr(sha256(convert_to(topic_id || ':' || partition_id, 'UTF8')), 1, 8), 'hex'))::bit(64)::bigint
-           & ((1::bigint << 62) - 1)
+LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE AS $$
+BEGIN
+    RETURN ('x' || encode(substr(sha256(convert_to(topic_id || ':' || partition_id, 'UTF8')), 1, 8), 'hex'))::bit(64)::bigint & ((1::bigint << 62) - 1);
+END
 $$;
 
 -- step: replacing a public function by one with more parameters

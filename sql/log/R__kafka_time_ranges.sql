@@ -61,3 +61,43 @@ AS $$
        AND (SELECT partdefid <> 0 FROM pg_partitioned_table WHERE partrelid = '__SCHEMA__.__PREFIX___message'::regclass)
      ORDER BY lower_at
 $$;
+
+-- step: the width of the time partitions that receive new rows
+-- That of the last two, or NULL if one of them is unbounded.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_partition_width()
+RETURNS interval
+LANGUAGE sql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT max(CASE WHEN isfinite(p.lower_at) AND isfinite(p.upper_at) THEN p.upper_at - p.lower_at END)
+      FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_time_partitions() p ORDER BY p.lower_at DESC LIMIT 2) p HAVING bool_and(isfinite(p.lower_at) AND isfinite(p.upper_at))
+$$;
+
+-- step: the tables that retention drops
+-- Each time partition, or its partitions if it is divided by topic. topic_ids is NULL for a table that takes all other topics.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_leaf_tables()
+RETURNS TABLE (relation regclass, time_partition regclass, lower_at timestamptz, upper_at timestamptz, topic_ids bigint[])
+LANGUAGE sql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT coalesce(leaf.oid::regclass, p.relation), p.relation, p.lower_at, p.upper_at,
+           string_to_array(replace(substring(pg_get_expr(leaf.relpartbound, 0) FROM ' IN [(]([0-9'', ]+)[)]'), '''', ''), ',')::bigint[]
+      FROM __SCHEMA__.__PREFIX___kafka_time_partitions() p
+      LEFT JOIN LATERAL (
+           SELECT c.oid, c.relpartbound FROM pg_partitioned_table d JOIN pg_inherits i ON i.inhparent = d.partrelid JOIN pg_class c ON c.oid = i.inhrelid
+             JOIN pg_attribute a ON a.attrelid = d.partrelid AND a.attnum = d.partattrs[0]
+            WHERE d.partrelid = p.relation AND d.partstrat = 'l' AND a.attname = 'topic_id' OFFSET 0) leaf ON true
+$$;
+
+-- step: the age of the oldest snapshot, in transactions
+-- Of this database's other sessions and of standbys with hot_standby_feedback, or only of those standbys. NULL if there is none.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_oldest_snapshot_age(only_standbys boolean)
+RETURNS int
+LANGUAGE sql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT greatest((SELECT max(age(s.xmin)) FROM pg_get_replication_slots() s), (
+        SELECT max(age(a.backend_xmin)) FROM pg_stat_get_activity(NULL) a
+         WHERE a.pid <> pg_backend_pid() AND a.usesysid IS NOT NULL
+           AND (a.datid IS NULL OR NOT $1 AND a.datid = (SELECT own.datid FROM pg_stat_get_activity(pg_backend_pid()) own))))
+$$;

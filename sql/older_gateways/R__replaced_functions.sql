@@ -1,8 +1,26 @@
 -- Drops the internal functions of earlier releases. This runs after the scripts that replace their callers, so that queues keep
 -- working during a migration.
 
--- step: the replaced queue functions
+-- step: the table that kafka_outbox_order has replaced
+-- It is kept if a user's object depends on it.
+DO $$
+BEGIN
+    DROP TABLE IF EXISTS __SCHEMA__.__PREFIX___kafka_outbox_replaced;
+EXCEPTION WHEN dependent_objects_still_exist THEN
+    DROP TRIGGER IF EXISTS __PREFIX___kafka_outbox_position ON __SCHEMA__.__PREFIX___kafka_outbox_replaced;
+    DROP TRIGGER IF EXISTS __PREFIX___kafka_advance_sequence ON __SCHEMA__.__PREFIX___kafka_outbox_replaced;
+END
+$$;
+
+-- step: the replaced functions
 DROP FUNCTION IF EXISTS
+    __SCHEMA__.__PREFIX___kafka_append_sent(bigint, int, bigint, int, bigint),
+    __SCHEMA__.__PREFIX___kafka_order_outbox(int),
+    __SCHEMA__.__PREFIX___kafka_place_job(__SCHEMA__.__PREFIX___kafka_job, text, int),
+    __SCHEMA__.__PREFIX___kafka_job_partition(bigint, text, text, int),
+    __SCHEMA__.__PREFIX___kafka_validate_send(text, jsonb, int, int, interval, bigint, boolean, boolean),
+    __SCHEMA__.__PREFIX___kafka_prioritize_outbox(bigint, int, int),
+    __SCHEMA__.__PREFIX___kafka_validate_tick(__SCHEMA__.__PREFIX___kafka_schedule),
     __SCHEMA__.__PREFIX___kafka_consume_partition(text, bigint, int, int),
     __SCHEMA__.__PREFIX___kafka_queue_acquire(text, __SCHEMA__.__PREFIX___topic, boolean, int[], int, bigint, interval, text, int, boolean, boolean),
     __SCHEMA__.__PREFIX___kafka_queue_acquire(text, __SCHEMA__.__PREFIX___topic, boolean, int[], int, bigint, interval, text, int, boolean, boolean, boolean),

@@ -1,5 +1,4 @@
--- Records that SQL sends within transactions of its own (storage.md D19). They wait in kafka_outbox, so that no partition is
--- locked until such a transaction ends, and a gateway appends them when it has committed.
+-- Appends the records that SQL has sent (storage.md D19). They wait in kafka_outbox, so that their transaction locks no partition.
 
 -- step: a key as text
 -- NULL if the database's encoding cannot hold it (storage.md D4).
@@ -15,158 +14,110 @@ EXCEPTION WHEN character_not_in_repertoire OR untranslatable_character THEN
 END
 $$;
 
--- step: the next records of one partition
--- Its lock is held. kafka_max_timestamp: of the log so far, if that is later than now.
+-- step: appending the next records of some partitions
+-- indexes selects the partitions from the arrays; their locks are held. A log's maximum timestamp is NULL unless it is in the future.
+-- Returns the cursor of each partition, with a NULL position if no record is left.
 --
 -- The statistics usually describe an almost empty outbox, which send_batch can fill with a million rows at once. The rows are
 -- therefore read in index order and deleted by ctid: a join could scan the whole outbox for every row.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_append_sent(
-    topic_id bigint, partition_id int, next_seq bigint, max_records int, max_timestamp bigint)
-RETURNS void
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_append(state __SCHEMA__.__PREFIX___kafka_outbox_cursor, indexes int[], next_seqs bigint[], max_timestamps bigint[],
+    urgent xid8[], max_records int)
+RETURNS TABLE (index int, "position" bigint, first_id bigint, is_intact boolean)
 LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
 SET lock_timeout = '50ms'
-SET enable_bitmapscan = off
+SET enable_sort = off
 AS $$
 #variable_conflict use_column
 DECLARE
-    timestamp_type CONSTANT text := (SELECT (__SCHEMA__.__PREFIX___kafka_topic_defaults() || t.kafka_config)->>'message.timestamp.type'
-                                       FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = $1);
-    time_flag      CONSTANT int := CASE timestamp_type WHEN 'LogAppendTime' THEN {FLAG_LOG_APPEND_TIME} ELSE 0 END;
-    was_changed    boolean;
+    defaults CONSTANT jsonb := __SCHEMA__.__PREFIX___kafka_topic_defaults();
 BEGIN
+    RETURN QUERY
     WITH next AS MATERIALIZED (
-        SELECT o.*, row_number() OVER (ORDER BY c."position", o.id) AS number,
-               coalesce(o.key, __SCHEMA__.__PREFIX___kafka_key_text(o.binary_key)) AS text_key
-          FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c
-                 WHERE c.topic_id = $1 AND c.partition_id = $2 AND c."position" IS NOT NULL
-                 ORDER BY c."position" LIMIT $4) c
-         CROSS JOIN LATERAL (SELECT o.ctid AS location, o.* FROM __SCHEMA__.__PREFIX___kafka_outbox o
-                 WHERE o.transaction_id = c.transaction_id AND o.topic_id = c.topic_id AND o.partition_id = c.partition_id
-                 ORDER BY o.id LIMIT $4) o
-         ORDER BY c."position", o.id LIMIT $4
+        SELECT log.*, w.*, coalesce(w.key, __SCHEMA__.__PREFIX___kafka_key_text(w.binary_key)) AS text_key
+          FROM (SELECT i, state.topic_ids[i] AS topic_id, state.partition_ids[i] AS partition_id,
+                       (SELECT CASE (defaults || t.kafka_config)->>'message.timestamp.type' WHEN 'LogAppendTime' THEN {FLAG_LOG_APPEND_TIME} END
+                          FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = state.topic_ids[i]) AS time_flag
+                  FROM unnest(indexes) i OFFSET 0) log,
+               LATERAL (SELECT w.*, row_number() OVER (ROWS UNBOUNDED PRECEDING) AS number
+                          FROM __SCHEMA__.__PREFIX___kafka_outbox_waiting(log.topic_id, log.partition_id, state.positions[i], state.first_ids[i], urgent) w
+                         LIMIT max_records + 1) w
     ), gone AS (
-        DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox o WHERE o.ctid = ANY (ARRAY(SELECT n.location FROM next n)) RETURNING 1
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox o WHERE o.ctid = ANY (ARRAY(SELECT n.location FROM next n WHERE n.number <= max_records)) RETURNING 1
     ), appended AS (
         INSERT INTO __SCHEMA__.__PREFIX___message
             (id, topic_id, partition_id, enqueue_seq, priority, kafka_deliver_at, routing_key, kafka_key, payload, headers, kafka_flags,
              kafka_max_timestamp) OVERRIDING SYSTEM VALUE
         -- A job keeps its ID. The sequence still advances, because gateways detect inserts by it (storage.md D11).
-        SELECT (ARRAY[nextval('__SCHEMA__.__PREFIX___message_id_seq'), n.job_id])[1 + num_nonnulls(n.job_id)], n.topic_id, n.partition_id, $3 + n.number - 1, coalesce(n.priority, {DEFAULT_PRIORITY}), n.deliver_at,
+        SELECT (ARRAY[nextval('__SCHEMA__.__PREFIX___message_id_seq'), n.job_id])[1 + num_nonnulls(n.job_id)], n.topic_id, n.partition_id,
+               next_seqs[n.i] + n.number - 1, coalesce(n.priority, {DEFAULT_PRIORITY}), n.deliver_at,
                coalesce(n.text_key, E'\\x' || encode(n.binary_key, 'hex'), ''), CASE WHEN n.text_key IS NULL THEN n.binary_key END,
                coalesce(n.value, ''), n.headers,
                nullif(CASE WHEN n.text_key IS NOT NULL THEN 0 WHEN n.binary_key IS NULL THEN {FLAG_NULL_KEY} ELSE {FLAG_BINARY_KEY} END
-                      + {FLAG_NULL_VALUE} * (n.value IS NULL)::int + time_flag, 0), $5
-          FROM next n ORDER BY n.number
+                      + {FLAG_NULL_VALUE} * (n.value IS NULL)::int + coalesce(n.time_flag, 0), 0), max_timestamps[n.i]
+          FROM next n WHERE n.number <= max_records
     )
-    SELECT (SELECT count(*) FROM gone) < (SELECT count(*) FROM next) INTO was_changed;
-    IF was_changed THEN
-        RAISE lock_not_available USING MESSAGE = 'another session changed a record in the outbox';
+    SELECT c.*, (SELECT count(*) FROM gone) = (SELECT count(*) FROM next n WHERE n.number <= max_records)
+      FROM (SELECT i, NULL::bigint, NULL::bigint FROM unnest(indexes) i
+            UNION ALL
+            SELECT n.i, coalesce(n."position", state.positions[n.i]), CASE WHEN n."position" IS NULL THEN state.first_ids[n.i] ELSE n.id END
+              FROM next n WHERE n.number > max_records) c;
+END
+$$;
+
+-- step: the drain and the commit markers (brief ACCESS EXCLUSIVE on kafka_outbox and kafka_outbox_commit)
+-- One step, so that senders and running gateways change from the table kafka_outbox_commit to the view together.
+DO $$
+BEGIN
+    IF (SELECT c.relkind = 'r' FROM pg_class c WHERE c.oid = to_regclass('__SCHEMA__.__PREFIX___kafka_outbox_commit')) THEN
+        ALTER TABLE __SCHEMA__.__PREFIX___kafka_outbox_commit RENAME TO __PREFIX___kafka_outbox_replaced;
+        -- Transactions that have a position precede the others.
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_order (transaction_id, "position", commit_order, is_prepared, precedes)
+        SELECT c.transaction_id, 0, coalesce(c."position" - (1::bigint << 60), c.commit_order), c.is_prepared, c.precedes
+          FROM __SCHEMA__.__PREFIX___kafka_outbox_replaced c WHERE num_nonnulls(c."position", c.commit_order) > 0 ORDER BY c."position" DESC ON CONFLICT DO NOTHING;
     END IF;
 END
 $$;
 
--- step: positions of committed transactions
--- Gives the earliest committed transactions positions above all that are waiting, and deletes their markers. The caller holds
--- the outbox lock. A transaction that becomes visible later therefore never splits one that is partly appended.
---
--- A prepared transaction took its commit_order at PREPARE. Commit timestamps place it exactly; without them it follows the last
--- transaction that saw it prepared. A transaction without a marker committed while the trigger was disabled.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_order_outbox(max_transactions int)
-RETURNS void
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    use_timestamps boolean := false;
-    last_position  bigint;
-    ordered        xid8[];
+-- The transactions and partitions that may have waiting records. unnest(ARRAY(...)) keeps the estimated cost low.
+CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___kafka_outbox_commit AS
+SELECT w.* FROM __SCHEMA__.__PREFIX___kafka_outbox_state s, LATERAL (
+       SELECT e.transaction_id, p.topic_id, p.partition_id
+         FROM unnest(s.topic_ids, s.partition_ids, s.positions) p(topic_id, partition_id, "position"), LATERAL (
+              SELECT e.transaction_id FROM __SCHEMA__.__PREFIX___kafka_outbox_order e
+               WHERE e.topic_id = p.topic_id AND e.partition_id = p.partition_id AND e."position" >= p."position" ORDER BY e."position" OFFSET 0) e
+       UNION ALL
+       SELECT o.* FROM unnest(ARRAY(SELECT unnest(s.unordered + s.own))) keys, LATERAL (
+              SELECT DISTINCT o.transaction_id, o.topic_id, o.partition_id FROM __SCHEMA__.__PREFIX___kafka_outbox o
+               WHERE o.transaction_id >= lower(keys)::text::xid8 AND o.transaction_id < upper(keys)::text::xid8) o) w;
+
+-- The connectors of gateways before 0.41 insert into it. That needs a trigger, whose loss is no drift.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_ignore_row()
+RETURNS trigger
+LANGUAGE plpgsql AS $$
 BEGIN
-    IF current_setting('track_commit_timestamp')::boolean THEN
-        use_timestamps := EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c WHERE c."position" IS NULL AND c.is_prepared);
-    END IF;
-    ordered := ARRAY(
-        SELECT t.transaction_id
-          FROM (SELECT c.transaction_id, true AS is_committed, c.commit_order, NULL::bigint AS follows,
-                       CASE WHEN use_timestamps THEN pg_xact_commit_timestamp(c.xmin) END AS committed_at
-                  FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c WHERE c."position" IS NULL
-                UNION ALL
-                SELECT unnest(c.precedes), false, NULL, c.commit_order, NULL
-                  FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c WHERE c."position" IS NULL AND c.precedes IS NOT NULL) t
-         GROUP BY t.transaction_id HAVING bool_or(t.is_committed)
-         ORDER BY max(t.committed_at) NULLS FIRST, max(greatest(2 * t.commit_order, 2 * t.follows + 1)) NULLS FIRST,
-                  max(t.commit_order), t.transaction_id
-         LIMIT max_transactions);
-    SELECT coalesce(max(c."position"), 0) INTO last_position
-      FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c WHERE c."position" IS NOT NULL;
-    -- One statement per transaction, so that stale statistics cannot choose a quadratic join.
-    FOR i IN 1 .. cardinality(ordered) LOOP
-        DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c WHERE c.transaction_id = ordered[i] AND c.topic_id = 0;
-        UPDATE __SCHEMA__.__PREFIX___kafka_outbox_commit c SET "position" = last_position + i WHERE c.transaction_id = ordered[i];
+    RETURN NEW;
+END
+$$;
+
+DO $$
+DECLARE
+    granted record;
+BEGIN
+    CREATE OR REPLACE TRIGGER __PREFIX___kafka_ignore_row INSTEAD OF INSERT ON __SCHEMA__.__PREFIX___kafka_outbox_commit FOR EACH ROW EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_ignore_row();
+    FOR granted IN
+        SELECT a.privilege_type, a.grantee::regrole FROM pg_class c, aclexplode(c.relacl) a
+         WHERE c.oid = to_regclass('__SCHEMA__.__PREFIX___kafka_outbox_replaced') AND a.grantee NOT IN (0, c.relowner) AND a.privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'DELETE')
+    LOOP
+        EXECUTE format('GRANT %s ON __SCHEMA__.__PREFIX___kafka_outbox_commit TO %s', granted.privilege_type, granted.grantee);
+        EXECUTE format('GRANT SELECT ON __SCHEMA__.__PREFIX___kafka_outbox_state TO %s', granted.grantee);
     END LOOP;
 END
 $$;
 
--- step: moving urgent transactions to the front of a partition
--- Only if more than max_records are waiting. A transaction moves if all of its records for the partition are more urgent than the first
--- record beyond that limit, and it would pass no record that has one of its keys.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_prioritize_outbox(topic bigint, partition int, max_records int)
-RETURNS void
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-SET enable_bitmapscan = off
-AS $$
-DECLARE
-    bulk_priority int;
-    urgent        xid8[];
-    held_back     xid8[];
-    first         bigint;
-BEGIN
-    SELECT coalesce(o.priority, {DEFAULT_PRIORITY}) INTO bulk_priority
-      FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c WHERE c.topic_id = topic AND c.partition_id = partition AND c."position" IS NOT NULL
-             ORDER BY c."position" OFFSET 0) c
-     CROSS JOIN LATERAL (SELECT o.priority FROM __SCHEMA__.__PREFIX___kafka_outbox o
-                          WHERE o.transaction_id = c.transaction_id AND o.topic_id = topic AND o.partition_id = partition ORDER BY o.id OFFSET 0) o
-    OFFSET max_records LIMIT 1;
-    urgent := ARRAY(
-        SELECT c.transaction_id FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c
-         WHERE c.topic_id = topic AND c.partition_id = partition AND c."position" IS NOT NULL
-           AND CASE WHEN coalesce(c.priority, {DEFAULT_PRIORITY}) < bulk_priority THEN NOT EXISTS (
-               SELECT FROM __SCHEMA__.__PREFIX___kafka_outbox o WHERE o.transaction_id = c.transaction_id AND o.topic_id = topic AND o.partition_id = partition
-                  AND coalesce(o.priority, {DEFAULT_PRIORITY}) >= bulk_priority OFFSET 0) END
-         ORDER BY c."position" LIMIT 1000);
-    WHILE urgent <> '{}' LOOP
-        WITH keyed AS NOT MATERIALIZED (
-            SELECT c.transaction_id, c."position", o.key FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c CROSS JOIN LATERAL (
-                   SELECT coalesce(convert_to(o.key, 'UTF8'), o.binary_key) AS key FROM __SCHEMA__.__PREFIX___kafka_outbox o
-                    WHERE o.transaction_id = c.transaction_id AND o.topic_id = topic AND o.partition_id = partition OFFSET 0) o
-             WHERE c.topic_id = topic AND c.partition_id = partition AND c."position" IS NOT NULL AND o.key IS NOT NULL
-        ), own AS MATERIALIZED (
-            SELECT * FROM keyed k WHERE k.transaction_id = ANY (urgent)
-        ), others AS MATERIALIZED (
-            -- IS TRUE makes this a hash lookup instead of a join.
-            SELECT k.key, min(k."position") AS "position" FROM keyed k
-             WHERE k."position" < (SELECT max(u."position") FROM own u) AND k.transaction_id <> ALL (urgent) AND (k.key IN (SELECT u.key FROM own u)) IS TRUE
-             GROUP BY k.key
-        )
-        SELECT array_agg(DISTINCT u.transaction_id) INTO held_back FROM own u JOIN others o ON o.key = u.key AND o."position" < u."position";
-        EXIT WHEN held_back IS NULL;
-        urgent := ARRAY(SELECT u FROM unnest(urgent) u WHERE u <> ALL (held_back));
-    END LOOP;
-    SELECT min(c."position") - cardinality(urgent) - 1 INTO first FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c
-     WHERE c.topic_id = topic AND c.partition_id = partition AND c."position" IS NOT NULL;
-    FOR i IN 1 .. cardinality(urgent) LOOP
-        UPDATE __SCHEMA__.__PREFIX___kafka_outbox_commit c SET "position" = first + i WHERE c.transaction_id = urgent[i] AND c.topic_id = topic AND c.partition_id = partition;
-    END LOOP;
-END
-$$;
-
--- step: what was committed is appended
--- About max_records at most; returns the partitions that have got some. Partitions whose lock somebody has wait for the next
--- call, and all of them while another gateway is at it. What was sent to a topic that is deleted now is gone.
+-- Appends about max_records, and returns the partitions that have received some. A partition that another session has locked waits for
+-- the next call. Records for a deleted topic are discarded.
 --
--- refusal: a constraint or trigger of the database's owner does not take the partition's next record. It waits with those
--- behind it until somebody has seen to it; the other partitions go on.
+-- refusal: a user's constraint, trigger or row lock rejects the partition's next record. The other partitions continue.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_empty_outbox(max_records int)
 RETURNS TABLE (topic_id bigint, partition_id int, refusal text)
 LANGUAGE plpgsql VOLATILE
@@ -175,101 +126,124 @@ SET plan_cache_mode = force_generic_plan
 SET enable_hashjoin = off
 SET enable_mergejoin = off
 SET enable_seqscan = off
+SET enable_bitmapscan = off
 SET jit = off
 AS $$
 #variable_conflict use_column
 DECLARE
-    waiting record;
-    part    record;
-    most    int;
+    -- A bit of the cursor's priorities. Like a second priority, it gives the partition a statement of its own.
+    was_refused CONSTANT int := 2 << {MAX_PRIORITY};
+    ordered     record;
+    state       __SCHEMA__.__PREFIX___kafka_outbox_cursor;
+    changed     __SCHEMA__.__PREFIX___kafka_outbox_cursor;
+    part        record;
+    lock_keys   bigint[];
+    next_seqs   bigint[];
+    timestamps  bigint[];
+    together    int[] := '{}';
+    alone       int[] := '{}';
+    indexes     int[];
+    share       int;
+    most        int;
+    i           int;
 BEGIN
-    -- No topic has the id 0.
-    IF NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_outbox_commit)
-        OR NOT pg_try_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_lock_key(0, 0)) THEN
+    -- No topic has the ID 0.
+    IF NOT pg_try_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_lock_key(0, 0)) THEN
         RETURN;
     END IF;
-    PERFORM __SCHEMA__.__PREFIX___kafka_order_outbox(max_records);
-    SELECT array_agg(k.topic_id) AS topic_ids, array_agg(k.partition_id) AS partition_ids,
-           array_agg(__SCHEMA__.__PREFIX___kafka_lock_key(k.topic_id, k.partition_id)) AS lock_keys, count(*) AS count,
-           array_agg(__SCHEMA__.__PREFIX___kafka_lock_key(k.topic_id, k.partition_id)) FILTER (WHERE k.has_priorities) AS prioritized
-      INTO waiting
-      FROM (SELECT c.topic_id, c.partition_id,
-                   min(coalesce(c.priority, {DEFAULT_PRIORITY})) < max(coalesce(c.priority, {DEFAULT_PRIORITY})) AS has_priorities
-              FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c WHERE c."position" IS NOT NULL GROUP BY 1, 2 ORDER BY 1, 2) k;
-    IF waiting.count = 0 THEN
+    ordered := __SCHEMA__.__PREFIX___kafka_outbox_add_entries();
+    state := ordered.state;
+    IF state.topic_ids IS NULL THEN
         RETURN;
     END IF;
-    -- Busy producers leave no moment in which a partition is free: only who waits for it has a turn. Any of them, by chance.
-    PERFORM __SCHEMA__.__PREFIX___kafka_wait_for_lock(waiting.lock_keys[1 + floor(random() * waiting.count)::int]);
-    FOR part IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_lock_partitions(
-            waiting.topic_ids, waiting.partition_ids, waiting.lock_keys) LOOP
-        topic_id := part.topic_id;
-        partition_id := part.partition_id;
-        refusal := NULL;
+    share := max_records / cardinality(state.topic_ids) + 1;
+    lock_keys := ARRAY(SELECT __SCHEMA__.__PREFIX___kafka_lock_key(p.topic_id, p.partition_id) FROM unnest(state.topic_ids, state.partition_ids) p(topic_id, partition_id));
+    -- Busy producers leave no moment in which a partition is free, so each call waits for one of them.
+    PERFORM __SCHEMA__.__PREFIX___kafka_wait_for_lock(lock_keys[1 + floor(random() * cardinality(lock_keys))::int]);
+    FOR part IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_lock_partitions(state.topic_ids, state.partition_ids, lock_keys) LOOP
+        i := array_position(lock_keys, __SCHEMA__.__PREFIX___kafka_lock_key(part.topic_id, part.partition_id), coalesce(i, 1));
+        next_seqs[i] := part.next_seq;
+        timestamps[i] := CASE WHEN part.max_timestamp > part.now_ms THEN part.max_timestamp END;
         IF part.partition_id >= part.partition_count THEN
-            DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox o USING __SCHEMA__.__PREFIX___kafka_outbox_commit c
-             WHERE c.topic_id = part.topic_id AND c.partition_id = part.partition_id AND c."position" IS NOT NULL
-               AND o.transaction_id = c.transaction_id AND o.topic_id = c.topic_id AND o.partition_id = c.partition_id;
+            DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox o WHERE o.ctid = ANY (ARRAY(
+                SELECT w.location FROM __SCHEMA__.__PREFIX___kafka_outbox_waiting(part.topic_id, part.partition_id, state.positions[i], state.first_ids[i], '{}') w));
+            state.positions[i] := NULL;
             RAISE WARNING 'discarded the records sent to partition % of the deleted topic with ID %', part.partition_id, part.topic_id;
+        ELSIF state.priorities[i] & (state.priorities[i] - 1) = 0 THEN
+            together := together || i;
         ELSE
-            IF __SCHEMA__.__PREFIX___kafka_lock_key(part.topic_id, part.partition_id) = ANY (waiting.prioritized) THEN
-                PERFORM __SCHEMA__.__PREFIX___kafka_prioritize_outbox(part.topic_id, part.partition_id, (max_records / waiting.count + 1)::int);
-            END IF;
-            -- After a refusal one at a time, up to the one that is refused.
-            FOREACH most IN ARRAY ARRAY[max_records / waiting.count + 1, 1] LOOP
-                BEGIN
-                    PERFORM __SCHEMA__.__PREFIX___kafka_append_sent(part.topic_id, part.partition_id, part.next_seq, most,
-                        CASE WHEN part.max_timestamp > part.now_ms THEN part.max_timestamp END);
-                    refusal := NULL;
-                    EXIT;
-                EXCEPTION WHEN lock_not_available THEN
-                    -- Another session has locked a waiting record. The other partitions continue.
-                    refusal := SQLERRM;
-                    EXIT;
-                WHEN OTHERS THEN
-                    -- These pass, or are nobody's fault here: connections, resources, locks, the server's state.
-                    IF left(SQLSTATE, 2) IN ('08', '40', '53', '55', '57', '58', 'XX') THEN
-                        RAISE;
-                    END IF;
-                    refusal := SQLERRM;
-                END;
-            END LOOP;
-            RETURN NEXT;
+            alone := alone || i;
         END IF;
-        -- OFFSET 0 keeps the subquery an index lookup.
-        DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox_commit c
-         WHERE refusal IS NULL AND c.topic_id = part.topic_id AND c.partition_id = part.partition_id AND c."position" IS NOT NULL
-           AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_outbox o WHERE o.transaction_id = c.transaction_id
-                              AND o.topic_id = c.topic_id AND o.partition_id = c.partition_id OFFSET 0);
     END LOOP;
+    WHILE together || alone <> '{}' LOOP
+        indexes := CASE WHEN together = '{}' THEN alone[1:1] ELSE together END;
+        i := indexes[1];
+        -- After a refusal, one record at a time up to the one that is refused.
+        FOREACH most IN ARRAY CASE WHEN together = '{}' THEN ARRAY[share, 1] ELSE ARRAY[share] END LOOP
+            BEGIN
+                changed := state;
+                FOR part IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_outbox_append(state, indexes, next_seqs, timestamps, CASE WHEN together <> '{}' THEN '{}' ELSE
+                        __SCHEMA__.__PREFIX___kafka_outbox_urgent(state.topic_ids[i], state.partition_ids[i], state.positions[i], state.first_ids[i], share) END, most) LOOP
+                    IF NOT part.is_intact THEN
+                        RAISE lock_not_available USING MESSAGE = 'another session changed a record in the outbox';
+                    END IF;
+                    changed.positions[part.index] := part."position";
+                    changed.first_ids[part.index] := part.first_id;
+                END LOOP;
+                state := changed;
+                refusal := NULL;
+                EXIT;
+            EXCEPTION WHEN OTHERS THEN
+                -- Connections, resources and the server's state are not the fault of a record.
+                IF SQLSTATE <> '55P03' AND left(SQLSTATE, 2) IN ('08', '40', '53', '55', '57', '58', 'XX') THEN
+                    RAISE;
+                END IF;
+                refusal := SQLERRM;
+                EXIT WHEN SQLSTATE = '55P03';
+            END;
+        END LOOP;
+        IF together <> '{}' AND refusal IS NOT NULL THEN
+            alone := together || alone;
+        ELSE
+            FOREACH i IN ARRAY indexes LOOP
+                topic_id := state.topic_ids[i];
+                partition_id := state.partition_ids[i];
+                state.priorities[i] := state.priorities[i] | CASE WHEN refusal IS NULL THEN 0 ELSE was_refused END;
+                RETURN NEXT;
+            END LOOP;
+            alone := CASE WHEN together = '{}' THEN alone[2:] ELSE alone END;
+        END IF;
+        together := '{}';
+    END LOOP;
+    IF ordered.added > 0 OR (state.positions, state.first_ids, state.priorities)
+            IS DISTINCT FROM ((ordered.state).positions, (ordered.state).first_ids, (ordered.state).priorities) THEN
+        WITH replaced AS (DELETE FROM __SCHEMA__.__PREFIX___kafka_outbox_cursor c WHERE c.number = state.number)
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_cursor
+        SELECT state.number + 1, pg_current_xact_id()::xid, state.started_at, state.old_prepared, state.ended, state.last_position,
+               coalesce(array_agg(p.topic_id), '{}'), coalesce(array_agg(p.partition_id), '{}'), coalesce(array_agg(p."position"), '{}'),
+               coalesce(array_agg(p.first_id), '{}'), coalesce(array_agg(p.priorities), '{}')
+          FROM unnest(state.topic_ids, state.partition_ids, state.positions, state.first_ids, state.priorities)
+               p(topic_id, partition_id, "position", first_id, priorities) WHERE p."position" IS NOT NULL;
+    END IF;
 END
 $$;
 
--- step: recording the commit order (brief ACCESS EXCLUSIVE lock on kafka_outbox_commit)
--- The last step, so that running gateways understand markers before the first one exists.
+-- A deferred trigger fires at commit, but also at SET CONSTRAINTS ALL IMMEDIATE. To tell which, it writes a marker, and that fires it
+-- again. In immediate mode the second call is nested in the first: it defers the trigger and requeues it. At commit the second call is
+-- not nested, and comes after the application's deferred checks, which may wait for locks.
 --
--- A deferred trigger fires at commit, but also at SET CONSTRAINTS ALL IMMEDIATE. To tell which, it writes the transaction's
--- marker, and that fires it again. In immediate mode the second call is nested in the first: it defers the trigger and requeues
--- it. At commit the second call is not nested, and comes after the application's deferred checks, which may wait for locks.
---
--- commit_order is a message id, so that gateways with waiting consumers poll the outbox (storage.md D11). Every write is an
--- upsert because UPDATE would take predicate locks.
+-- commit_order is a message id, so that gateways with waiting consumers poll the outbox (storage.md D11).
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_position()
 RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    IF TG_RELID <> '__SCHEMA__.__PREFIX___kafka_outbox_commit'::regclass THEN
-        RAISE EXCEPTION 'trigger % on table % calls a function that is reserved for __PREFIX___kafka_outbox_commit',
+    IF TG_RELID NOT IN ('__SCHEMA__.__PREFIX___kafka_outbox_order_0'::regclass, '__SCHEMA__.__PREFIX___kafka_outbox_order_1'::regclass) THEN
+        RAISE EXCEPTION 'trigger % on table % calls a function that is reserved for __PREFIX___kafka_outbox_order',
             TG_NAME, TG_RELID::regclass USING ERRCODE = 'insufficient_privilege';
-    END IF;
     -- Rows that a restore or logical replication copies keep their order.
-    IF NEW.transaction_id <> __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id()) THEN
-        RETURN NULL;
-    ELSIF NEW.topic_id <> 0 THEN
-        INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id)
-        VALUES (NEW.transaction_id, 0, 0) ON CONFLICT DO NOTHING;
+    ELSIF NEW.transaction_id <> __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id()) THEN
         RETURN NULL;
     ELSIF NEW.is_requeued THEN
         NEW.is_requeued := false;
@@ -291,19 +265,40 @@ BEGIN
             END IF;
         END IF;
     END IF;
-    INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id) VALUES (NEW.transaction_id, 0, 0)
-    ON CONFLICT (transaction_id, topic_id, partition_id) DO UPDATE
-       SET commit_order = NEW.commit_order, is_requeued = NEW.is_requeued, is_prepared = NEW.is_prepared, precedes = NEW.precedes;
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_order (transaction_id, "position", slot, commit_order, is_requeued, is_prepared, precedes)
+    VALUES (NEW.transaction_id, NEW."position" - 1, NEW.slot, NEW.commit_order, NEW.is_requeued, NEW.is_prepared, NEW.precedes);
     RETURN NULL;
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_position() FROM PUBLIC;
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_first_marker()
+RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF TG_RELID <> '__SCHEMA__.__PREFIX___kafka_outbox'::regclass THEN
+        RAISE EXCEPTION 'trigger % on table % calls a function that is reserved for __PREFIX___kafka_outbox',
+            TG_NAME, TG_RELID::regclass USING ERRCODE = 'insufficient_privilege';
+    ELSIF NEW.transaction_id = __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id()) THEN
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_order (transaction_id, "position") VALUES (NEW.transaction_id, 0) ON CONFLICT DO NOTHING;
+    END IF;
+    RETURN NULL;
+END
+$$;
 
-DROP TRIGGER IF EXISTS __PREFIX___kafka_outbox_position ON __SCHEMA__.__PREFIX___kafka_outbox_commit;
-CREATE CONSTRAINT TRIGGER __PREFIX___kafka_outbox_position
-    AFTER INSERT OR UPDATE ON __SCHEMA__.__PREFIX___kafka_outbox_commit DEFERRABLE INITIALLY DEFERRED
-    FOR EACH ROW WHEN (NEW."position" IS NULL AND NEW.commit_order IS NULL)
-    EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_position();
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_position(), __SCHEMA__.__PREFIX___kafka_outbox_first_marker() FROM PUBLIC;
+
+DROP TRIGGER IF EXISTS __PREFIX___kafka_outbox_position ON __SCHEMA__.__PREFIX___kafka_outbox;
+CREATE CONSTRAINT TRIGGER __PREFIX___kafka_outbox_position AFTER INSERT ON __SCHEMA__.__PREFIX___kafka_outbox DEFERRABLE INITIALLY DEFERRED
+    FOR EACH ROW WHEN (NEW.is_first) EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_first_marker();
+DROP TRIGGER IF EXISTS __PREFIX___kafka_outbox_position ON __SCHEMA__.__PREFIX___kafka_outbox_order_0;
+CREATE CONSTRAINT TRIGGER __PREFIX___kafka_outbox_position AFTER INSERT ON __SCHEMA__.__PREFIX___kafka_outbox_order_0 DEFERRABLE INITIALLY DEFERRED
+    FOR EACH ROW WHEN (NEW."position" <= 0 AND NEW.commit_order IS NULL) EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_position();
+DROP TRIGGER IF EXISTS __PREFIX___kafka_outbox_position ON __SCHEMA__.__PREFIX___kafka_outbox_order_1;
+CREATE CONSTRAINT TRIGGER __PREFIX___kafka_outbox_position AFTER INSERT ON __SCHEMA__.__PREFIX___kafka_outbox_order_1 DEFERRABLE INITIALLY DEFERRED
+    FOR EACH ROW WHEN (NEW."position" <= 0 AND NEW.commit_order IS NULL) EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_position();
 -- A trigger of a table that logical replication fills may send, too.
-ALTER TABLE __SCHEMA__.__PREFIX___kafka_outbox_commit ENABLE ALWAYS TRIGGER __PREFIX___kafka_outbox_position;
+ALTER TABLE __SCHEMA__.__PREFIX___kafka_outbox ENABLE ALWAYS TRIGGER __PREFIX___kafka_outbox_position;
+ALTER TABLE __SCHEMA__.__PREFIX___kafka_outbox_order_0 ENABLE ALWAYS TRIGGER __PREFIX___kafka_outbox_position;
+ALTER TABLE __SCHEMA__.__PREFIX___kafka_outbox_order_1 ENABLE ALWAYS TRIGGER __PREFIX___kafka_outbox_position;

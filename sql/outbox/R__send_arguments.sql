@@ -95,20 +95,26 @@ END
 $$;
 
 -- step: validating a call
--- largest_record is the size of the largest key and value, in bytes. partitioner is NULL if no key needs to be hashed.
+-- Applies the rules of the topic. extra_bytes is added to the size of each record. staged_bytes estimates their size in the outbox.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_validate_send(
-    topic text, headers jsonb, "partition" int, priority int, delay interval, largest_record bigint, has_key boolean,
-    has_null_key boolean, OUT topic_id bigint, OUT partition_count int, OUT partitioner text, OUT stored_headers jsonb,
-    OUT deliver_at timestamptz)
+    topic text, keys text[], "values" bytea[], headers jsonb, "partition" int, priorities int[], delay interval, extra_bytes int,
+    OUT topic_id bigint, OUT partition_count int, OUT partitioner text, OUT stored_headers jsonb, OUT deliver_at timestamptz, OUT staged_bytes bigint)
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
 AS $$
 DECLARE
-    config       jsonb;
-    header_bytes bigint;
-    record_bytes bigint;
-    max_bytes    bigint;
+    records         CONSTANT int := coalesce(cardinality($3), 0);
+    config          jsonb;
+    header_bytes    bigint;
+    record_bytes    bigint;
+    max_bytes       bigint;
+    keyed           int;
 BEGIN
+    IF cardinality(keys) <> records THEN
+        RAISE EXCEPTION 'keys and values must have the same number of elements, not % and %', cardinality(keys), records
+            USING ERRCODE = 'invalid_parameter_value', HINT = 'Pass NULL as keys to send records without keys.';
+    END IF;
     PERFORM __SCHEMA__.__PREFIX___kafka_authorize(NULL, topic);
     SELECT t.id, t.partition_count, __SCHEMA__.__PREFIX___kafka_topic_defaults() || coalesce(t.kafka_config, '{}')
       INTO topic_id, partition_count, config
@@ -133,7 +139,11 @@ BEGIN
     END IF;
     -- The default is just below the largest response that librdkafka accepts (receive.message.max.bytes).
     max_bytes := coalesce((config->>'max.message.bytes')::bigint, 99000000);
-    record_bytes := coalesce(header_bytes, 0) + largest_record;
+    -- A row and its index entries take about 200 bytes.
+    SELECT coalesce(max(r.bytes), 0) + coalesce(header_bytes, 0) + extra_bytes, count(r.key),
+           sum(r.bytes) + records::bigint * (200 + coalesce(pg_column_size(stored_headers), 0)) INTO record_bytes, keyed, staged_bytes
+      FROM (SELECT r.key, coalesce(length(convert_to(r.key, 'UTF8')), 0) + coalesce(length(r.value), 0) AS bytes
+              FROM (SELECT unnest(keys) AS key, unnest($3) AS value) r) r;
     IF record_bytes > max_bytes THEN
         RAISE EXCEPTION 'record is too large for topic "%": the maximum is % bytes', $1, max_bytes
             USING ERRCODE = 'program_limit_exceeded',
@@ -141,20 +151,18 @@ BEGIN
             HINT = 'Send a smaller record or raise max.message.bytes for the topic.';
     END IF;
 
-    IF has_key AND "partition" IS NULL THEN
-        partitioner := coalesce(config->>'pgqueue.partitioner', '{DEFAULT_PARTITIONER}');
-    END IF;
-    IF partitioner NOT IN ('crc32', 'murmur2') THEN
+    partitioner := config->>'pgqueue.partitioner';
+    IF keyed > 0 AND "partition" IS NULL AND partitioner NOT IN ('crc32', 'murmur2') THEN
         RAISE EXCEPTION 'pgqueue.partitioner of topic % must be crc32 or murmur2, not "%"', $1, partitioner
             USING ERRCODE = 'invalid_parameter_value';
     ELSIF "partition" NOT BETWEEN 0 AND partition_count - 1 THEN
         RAISE EXCEPTION 'partition % of topic "%" does not exist', "partition", $1 USING ERRCODE = 'undefined_object',
             HINT = format('Specify a partition from 0 to %s, or omit the argument.', partition_count - 1);
-    ELSIF has_null_key AND config->>'cleanup.policy' LIKE '%compact%' THEN
+    ELSIF keyed < records AND config->>'cleanup.policy' LIKE '%compact%' THEN
         RAISE EXCEPTION 'compacted topic "%" requires a record key', $1 USING ERRCODE = 'null_value_not_allowed';
-    ELSIF priority NOT BETWEEN 0 AND {MAX_PRIORITY} THEN
-        RAISE EXCEPTION 'priority must be from 0 to {MAX_PRIORITY}, not %', priority USING ERRCODE = 'invalid_parameter_value',
-            HINT = '0 is the most urgent priority, and {DEFAULT_PRIORITY} is the default.';
+    ELSIF 0 > ANY (priorities) OR {MAX_PRIORITY} < ANY (priorities) THEN
+        RAISE EXCEPTION 'priority must be from 0 to {MAX_PRIORITY}, not %', (SELECT min(p) FROM unnest(priorities) p WHERE p NOT BETWEEN 0 AND {MAX_PRIORITY})
+            USING ERRCODE = 'invalid_parameter_value', HINT = '0 is the most urgent priority, and {DEFAULT_PRIORITY} is the default.';
     ELSIF delay < interval '0' OR NOT isfinite(delay) THEN
         RAISE EXCEPTION 'delay must be a finite interval that is not negative, not "%"', delay
             USING ERRCODE = 'invalid_parameter_value';
@@ -166,7 +174,7 @@ END
 $$;
 
 -- step: the partition of a sent record
--- Records without a key share one partition per transaction. The body is a single expression, so PostgreSQL inlines it.
+-- The body is a single expression, so PostgreSQL inlines it.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_choose_partition(
     key text, partitioner text, partition_count int, transaction_id xid8)
 RETURNS int

@@ -138,7 +138,7 @@ BEGIN
            WHEN 'scheduled' THEN (SELECT j.id FROM __SCHEMA__.__PREFIX___kafka_job j WHERE j.topic_id = c.owner_id ORDER BY j.priority DESC, j.run_at DESC LIMIT 1)
            WHEN 'dead' THEN (SELECT max(d.seq) FROM __SCHEMA__.__PREFIX___kafka_queue_dead d WHERE d.queue_id = c.owner_id)
            WHEN 'expired' THEN (SELECT q.id FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = c.owner_id)
-           ELSE (SELECT max(w.first_seq) FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = c.owner_id) END IS NULL;
+           ELSE (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_first_waiting(c.owner_id) w) END IS NULL;
     RETURN merged = max_rows;
 END
 $$;

@@ -5,8 +5,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_send_dead_letter(de
 RETURNS void
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
-    transaction_key CONSTANT xid8 := __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id());
-    source          record;
+    source record;
 BEGIN
     SELECT q.consumer_group, q.partition_id, t.topic_name, q.partition_id % target.partition_count AS target_partition INTO source
       FROM __SCHEMA__.__PREFIX___kafka_queue q JOIN __SCHEMA__.__PREFIX___topic t ON t.id = q.topic_id JOIN __SCHEMA__.__PREFIX___topic target ON target.id = dead.dead_letter_topic_id
@@ -14,14 +13,11 @@ BEGIN
     IF NOT FOUND THEN
         RETURN;
     END IF;
-    INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_commit (transaction_id, topic_id, partition_id)
-    VALUES (transaction_key, dead.dead_letter_topic_id, source.target_partition) ON CONFLICT DO NOTHING;
-    INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox (transaction_id, topic_id, partition_id, binary_key, value, headers)
-    SELECT transaction_key, dead.dead_letter_topic_id, source.target_partition, $2, $3,
+    PERFORM __SCHEMA__.__PREFIX___kafka_stage(dead.dead_letter_topic_id, ARRAY[$3], binary_keys => ARRAY[$2], partitions => ARRAY[source.target_partition], shared_headers =>
            coalesce(__SCHEMA__.__PREFIX___kafka_normalize_headers($4), '[]') || jsonb_agg(
-               jsonb_build_object('key', '__dlq.errors.' || h.name, 'v', translate(encode(convert_to(h.content, 'UTF8'), 'base64'), E'\n', '')))
-      FROM (VALUES ('topic', source.topic_name), ('partition', source.partition_id::text), ('offset', (dead.seq - 1)::text),
-                   ('group', source.consumer_group), ('delivery.count', dead.delivery_count::text), ('message', dead.reason)) h(name, content);
+               jsonb_build_object('key', '__dlq.errors.' || h.name, 'v', translate(encode(convert_to(h.content, 'UTF8'), 'base64'), E'\n', ''))))
+       FROM (VALUES ('topic', source.topic_name), ('partition', source.partition_id::text), ('offset', (dead.seq - 1)::text),
+                    ('group', source.consumer_group), ('delivery.count', dead.delivery_count::text), ('message', dead.reason)) h(name, content);
 END
 $$;
 

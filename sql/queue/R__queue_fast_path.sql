@@ -51,7 +51,7 @@ DECLARE
     records     int;
 BEGIN
     SELECT q.id, s.ctid, s.version, s.last_delivery, s.deliveries, s.cursors[6], s.cursors, s.band_times,
-           (SELECT w.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = q.id AND w.priority = 5::smallint ORDER BY w.due_at LIMIT 1),
+           (SELECT w.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_due(q.id, 5, 'infinity') w LIMIT 1),
            (SELECT c.configs FROM __SCHEMA__.__PREFIX___kafka_config c WHERE c.resource_type = 'group' AND c.resource_name = grp)
       INTO queue_id, location, version, last_delivery, listed, after_seq, cursors, band_times, until, settings
       FROM __SCHEMA__.__PREFIX___kafka_queue q, LATERAL (
@@ -126,21 +126,17 @@ BEGIN
            AND EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = -1) AS is_valid
       INTO seen
       FROM (SELECT * FROM (
-            SELECT p.partition, c.is_current, greatest(c.cursors[6], k.log_start_seq - 1) AS after_seq,
-                   greatest(k.next_seq - 1, y.end_seqs[cardinality(y.end_seqs)] - 1, (
-                       SELECT m.enqueue_seq FROM __SCHEMA__.__PREFIX___message m
-                        WHERE m.topic_id = topic AND m.partition_id = p.partition AND m.enqueue_seq > greatest(c.cursors[6], k.log_start_seq - 1)
-                          AND m.enqueued_at >= __SCHEMA__.__PREFIX___kafka_queue_recent_start()
-                        ORDER BY m.enqueue_seq DESC LIMIT 1)) AS last_seq,
+            SELECT p.partition, c.is_current, greatest(c.cursors[6], k.noted_start_seq - 1) AS after_seq,
+                   greatest(k.next_seq, y.end_seqs[cardinality(y.end_seqs)]) - 1 AS last_seq,
                    (y.token = (SELECT __SCHEMA__.__PREFIX___kafka_queue_token()) AND y.recent_from >= __SCHEMA__.__PREFIX___kafka_queue_recent_start() AND y.recent_from < at - interval '10 minutes'
                     AND (y.last_seqs IS NULL OR NOT EXISTS (SELECT FROM generate_series(1, 10) i WHERE y.last_seqs[i] > c.cursors[i]))) IS TRUE AS is_recent,
-                   (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = c.queue_id ORDER BY w.first_seq DESC LIMIT 1) IS NULL
+                   (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_first_waiting(c.queue_id) w) IS NULL
                    AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_deliveries(c.queue_id, c.deliveries) d WHERE d.locked_until <= at)
-                   AND (k.log_start_seq - 1 > ANY (c.cursors) IS NOT TRUE
+                   AND (k.noted_start_seq - 1 > ANY (c.cursors) IS NOT TRUE
                         OR (SELECT r.seq FROM __SCHEMA__.__PREFIX___kafka_queue_retained r WHERE r.topic_id = topic AND r.partition_id = p.partition ORDER BY r.seq LIMIT 1) IS NULL) AS is_plain
               FROM (SELECT (first_partition + generate_series(0, partition_count - 1)) % partition_count AS partition) p
              CROSS JOIN LATERAL (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_cursors(grp, topic, p.partition) OFFSET 0) c
-              LEFT JOIN LATERAL (SELECT k.log_start_seq, k.next_seq FROM __SCHEMA__.__PREFIX___kafka_partition k WHERE k.topic_id = topic AND k.partition_id = p.partition OFFSET 0) k ON true
+             CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_log_tail(topic, p.partition, __SCHEMA__.__PREFIX___kafka_queue_recent_start(), NULL) k
               LEFT JOIN LATERAL (SELECT y.token, y.recent_from, y.end_seqs, y.last_seqs FROM __SCHEMA__.__PREFIX___kafka_queue_layout y
                                   WHERE y.topic_id = topic AND y.partition_id = p.partition OFFSET 0) y ON true
             OFFSET 0) a
@@ -236,7 +232,7 @@ BEGIN
                   UNION ALL
                   SELECT unnest(k.key_hashes) FROM __SCHEMA__.__PREFIX___kafka_queue_key k WHERE k.queue_id = state.queue_id AND k.delivery_id = ANY (state.deliveries)) busy
      HAVING count(*) = count(DISTINCT busy.hash)
-        AND (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = state.queue_id ORDER BY w.first_seq DESC LIMIT 1) IS NULL;
+        AND (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_first_waiting(state.queue_id) w) IS NULL;
     IF NOT FOUND THEN
         RETURN;
     END IF;
@@ -246,7 +242,8 @@ BEGIN
      WHERE s.ctid = state.location AND s.queue_id + 0 = state.queue_id AND s.version = state.version;
     records := next.records * FOUND::int;
     IF FOUND THEN
-        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_key k WHERE k.queue_id = state.queue_id AND k.delivery_id <> ALL (state.deliveries);
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_key d WHERE d.ctid = ANY (ARRAY(
+            SELECT k.location FROM __SCHEMA__.__PREFIX___kafka_queue_keys(state.queue_id) k WHERE k.delivery_id <> ALL (state.deliveries)));
         receipt_prefix := __SCHEMA__.__PREFIX___kafka_queue_deliver(state.queue_id, new_id, int8multirange(int8range(state.after_seq + 1, state.after_seq + records + 1)), records,
             5, 1, lock_time, NULL, NULL, next.seqs, next.hashes);
     END IF;

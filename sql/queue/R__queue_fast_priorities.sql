@@ -51,7 +51,7 @@ BEGIN
                   bit_or(1 << f.priority) AS others
              FROM __SCHEMA__.__PREFIX___kafka_queue_find_priorities(topic, 0, t.partition_count - 1, __SCHEMA__.__PREFIX___kafka_queue_recent_start(), statement_timestamp()) f) found
      WHERE t.id = topic AND found.own IS NOT NULL AND CASE
-           WHEN (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = state.queue_id ORDER BY w.first_seq DESC LIMIT 1) IS NULL THEN true
+           WHEN (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_first_waiting(state.queue_id) w) IS NULL THEN true
            ELSE NOT EXISTS (SELECT FROM generate_series(0, 9) p, LATERAL (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_due(state.queue_id, p, statement_timestamp()) LIMIT 1) w) END;
     IF NOT FOUND THEN
         RETURN;

@@ -16,7 +16,12 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_key_head(queue_id bigint, key_hash bigint)
 RETURNS TABLE (location tid, due_at timestamptz)
 LANGUAGE sql STABLE AS $$
-    SELECT w.ctid, w.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.key_hash = $2 AND w.queue_id = $1 ORDER BY w.due_at, w.first_seq LIMIT 1
+    (SELECT w.ctid, w.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.key_hash = $2 AND w.queue_id = $1 AND w.due_at < 'infinity'
+        AND w.due_at >= (SELECT f.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_floor_of($1) f) ORDER BY w.due_at, w.first_seq LIMIT 1)
+    UNION ALL
+    (SELECT w.ctid, w.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.key_hash = $2 AND w.queue_id = $1 AND w.due_at = 'infinity'
+        AND w.first_seq >= (SELECT f.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_floor_of($1) f) ORDER BY w.first_seq LIMIT 1)
+    LIMIT 1
 $$;
 
 -- step: making the next record of each key ready
@@ -27,8 +32,8 @@ LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
     heads CONSTANT tid[] := ARRAY(
         SELECT h.location FROM unnest(key_hashes) k(hash), __SCHEMA__.__PREFIX___kafka_queue_key_head(queue, k.hash) h
-         WHERE (SELECT max(w.first_seq) FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = queue) IS NOT NULL
-           AND CASE WHEN h.due_at = 'infinity' THEN k.hash NOT IN (SELECT unnest(b.key_hashes) FROM __SCHEMA__.__PREFIX___kafka_queue_key b WHERE b.queue_id = queue) END);
+         WHERE (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_first_waiting(queue) w) IS NOT NULL
+           AND CASE WHEN h.due_at = 'infinity' THEN k.hash NOT IN (SELECT unnest(b.key_hashes) FROM __SCHEMA__.__PREFIX___kafka_queue_keys(queue) b) END);
 BEGIN
     IF heads <> '{}' THEN
         UPDATE __SCHEMA__.__PREFIX___kafka_queue_waiting w SET due_at = statement_timestamp() WHERE w.ctid = ANY (heads);
@@ -41,11 +46,10 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_settled_keys(queue_id bigint)
 RETURNS TABLE (location tid, seqs bigint[], key_hashes bigint[], unsettled int8multirange)
 LANGUAGE sql STABLE AS $$
-    SELECT k.ctid, k.seqs, k.key_hashes, coalesce(open.seqs, '{}') FROM __SCHEMA__.__PREFIX___kafka_queue_key k
+    SELECT k.location, k.seqs, k.key_hashes, coalesce(open.seqs, '{}') FROM __SCHEMA__.__PREFIX___kafka_queue_keys($1) k
       LEFT JOIN LATERAL (SELECT u.seqs, u.seqs = d.seqs AS is_whole FROM __SCHEMA__.__PREFIX___kafka_queue_delivery d, __SCHEMA__.__PREFIX___kafka_queue_unsettled(d) u
-                          WHERE d.queue_id = k.queue_id AND d.id = k.delivery_id OFFSET 0) open ON true
-     WHERE k.queue_id = $1
-       AND CASE WHEN open.is_whole THEN false ELSE EXISTS (SELECT FROM unnest(k.seqs) s WHERE open.seqs @> s IS NOT TRUE) END
+                          WHERE d.queue_id = $1 AND d.id = k.delivery_id OFFSET 0) open ON true
+     WHERE CASE WHEN open.is_whole THEN false ELSE EXISTS (SELECT FROM unnest(k.seqs) s WHERE open.seqs @> s IS NOT TRUE) END
 $$;
 
 -- step: freeing the keys of settled records
@@ -146,9 +150,9 @@ BEGIN
                 SELECT g.*, g.is_free AND g.priority = lane AND g.due_at IS NULL AS is_ready
                   FROM (SELECT g.seq, g.seqs, g.hash, g.priority, g.due_at, g.bytes,
                                CASE WHEN g.hash IS NULL THEN true WHEN g.hash = lag(g.hash) OVER (ORDER BY g.hash, g.seq ROWS CURRENT ROW) THEN false
-                                    WHEN g.hash IN (SELECT unnest(k.key_hashes) FROM __SCHEMA__.__PREFIX___kafka_queue_key k WHERE k.queue_id = queue
+                                    WHEN g.hash IN (SELECT unnest(k.key_hashes) FROM __SCHEMA__.__PREFIX___kafka_queue_keys(queue) k
                                                     UNION ALL SELECT unnest(__PREFIX___kafka_queue_scan_by_key.key_hashes)) THEN false
-                                    WHEN (SELECT max(w.first_seq) FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = queue) IS NULL THEN true
+                                    WHEN (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_first_waiting(queue) w) IS NULL THEN true
                                     ELSE (SELECT h.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_key_head(queue, g.hash) h) IS NULL END AS is_free
                           FROM groups g WHERE g.priority IS NOT NULL AND (SELECT w.is_complete FROM whole w) OFFSET 0) g
             ), ready AS MATERIALIZED (

@@ -46,24 +46,26 @@ DECLARE
     stored   record;
 BEGIN
     SELECT __SCHEMA__.__PREFIX___kafka_queue_finished_seq(queue, state) INTO finished;
+    PERFORM __SCHEMA__.__PREFIX___kafka_queue_raise_floor(state, finished);
     state.published_at := clock_timestamp();
-    SELECT o.id, o.offset_value INTO stored FROM __SCHEMA__.__PREFIX___consumer_offset o
-     WHERE o.consumer_group = queue.consumer_group AND o.topic_id = queue.topic_id AND o.partition_id = queue.partition_id;
+    SELECT o.ctid, o.offset_value INTO stored FROM __SCHEMA__.__PREFIX___consumer_offset o
+     WHERE o.consumer_group = queue.consumer_group AND o.topic_id = queue.topic_id AND o.partition_id BETWEEN queue.partition_id AND queue.partition_id
+     ORDER BY o.partition_id DESC LIMIT 1;
     IF NOT FOUND THEN
         INSERT INTO __SCHEMA__.__PREFIX___consumer_offset (consumer_group, topic_id, partition_id, offset_value)
         VALUES (queue.consumer_group, queue.topic_id, queue.partition_id, finished) ON CONFLICT DO NOTHING;
     ELSIF stored.offset_value <> finished THEN
         -- Without Kafka's columns, the row does not expire as a committed offset would.
         UPDATE __SCHEMA__.__PREFIX___consumer_offset o SET offset_value = finished, kafka_offset = NULL
-         WHERE o.id = (SELECT l.id FROM __SCHEMA__.__PREFIX___consumer_offset l
-                        WHERE l.id = stored.id AND l.offset_value = state.published_seq FOR NO KEY UPDATE SKIP LOCKED);
+         WHERE o.ctid = (SELECT l.ctid FROM __SCHEMA__.__PREFIX___consumer_offset l
+                          WHERE l.ctid = stored.ctid AND l.offset_value = state.published_seq FOR NO KEY UPDATE SKIP LOCKED);
     END IF;
     IF FOUND THEN
         state.published_seq := finished;
     END IF;
     INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_publication (queue_id, published_seq)
     SELECT queue.id, state.published_seq
-     WHERE NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_publication p WHERE p.queue_id = queue.id AND p.published_seq = state.published_seq)
+     WHERE NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_published(queue.id) p WHERE p.published_seq = state.published_seq)
     ON CONFLICT (queue_id) DO UPDATE SET published_seq = excluded.published_seq;
     RETURN state;
 END
@@ -298,7 +300,7 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_deleted_waiting(queue __SCHEMA__.__PREFIX___kafka_queue)
 RETURNS TABLE (seq bigint)
 LANGUAGE sql STABLE AS $$
-    SELECT w.first_seq FROM (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = ($1).id ORDER BY w.first_seq LIMIT 1) w
+    SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_first_waiting(($1).id) w
      WHERE CASE WHEN w.first_seq < (SELECT p.log_start_seq FROM __SCHEMA__.__PREFIX___kafka_partition p WHERE p.topic_id = ($1).topic_id AND p.partition_id = ($1).partition_id)
            THEN (SELECT isempty(k.seqs) FROM __SCHEMA__.__PREFIX___kafka_queue_retained_seqs(($1).topic_id, ($1).partition_id, int8multirange(int8range(w.first_seq, w.first_seq + 1))) k) END
 $$;

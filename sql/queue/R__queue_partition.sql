@@ -26,7 +26,7 @@ BEGIN
     end_seq := log.end_seq;
     layout := log.layout;
     SELECT c.queue_id, c.cursors, c.committed, c.deliveries,
-           (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = c.queue_id ORDER BY w.first_seq DESC LIMIT 1) IS NOT NULL AS has_waiting
+           (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_first_waiting(c.queue_id) w) IS NOT NULL AS has_waiting
       INTO seen FROM __SCHEMA__.__PREFIX___kafka_queue_cursors(grp, topic, partition) c
      WHERE NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_owner(grp, topic, partition));
     IF NOT FOUND THEN
@@ -48,7 +48,8 @@ BEGIN
         -- An acquisition must free keys, import retained records or follow a changed offset before it knows whether any record is ready.
         SELECT 32 INTO others
          WHERE seen.has_waiting AND EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_settled_keys(seen.queue_id))
-            OR (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = seen.queue_id AND w.first_seq >= start_seq ORDER BY w.first_seq LIMIT 1) <= seen.committed
+            OR (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = seen.queue_id AND w.first_seq >= greatest(start_seq, (
+                SELECT f.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_floor_of(seen.queue_id) f)) ORDER BY w.first_seq LIMIT 1) <= seen.committed
             OR start_seq - 1 > ANY (seen.cursors) AND (SELECT k.seq FROM __SCHEMA__.__PREFIX___kafka_queue_retained_backlog(topic, partition, seen.cursors) k LIMIT 1) IS NOT NULL;
     END IF;
     IF priorities IS NULL THEN
@@ -131,8 +132,8 @@ BEGIN
     END IF;
     -- Retention takes the lock before it passes an unfinished record, so the log start is read with the lock.
     SELECT q, s, o.offset_value, coalesce(k.log_start_seq, 1) AS start_seq,
-           (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = q.id ORDER BY w.first_seq DESC LIMIT 1) IS NOT NULL AS has_waiting,
-           (SELECT y.delivery_id FROM __SCHEMA__.__PREFIX___kafka_queue_key y WHERE y.queue_id = q.id ORDER BY y.delivery_id DESC LIMIT 1) IS NOT NULL AS has_keys
+           (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_first_waiting(q.id) w) IS NOT NULL AS has_waiting,
+           (SELECT y.delivery_id FROM __SCHEMA__.__PREFIX___kafka_queue_keys(q.id) y LIMIT 1) IS NOT NULL AS has_keys
       INTO stored
       FROM (SELECT) one
       LEFT JOIN (__SCHEMA__.__PREFIX___kafka_queue q CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_queue_current(q.id) s) ON q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = partition

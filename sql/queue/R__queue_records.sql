@@ -72,13 +72,16 @@ LANGUAGE sql STABLE AS $$
        AND (m.priority >= 0 OR m.kafka_flags & {FLAG_BATCH} <> 0)
 $$;
 
--- step: the same in all time partitions
+-- step: the same within the bounds of the log's layout
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_rows(topic_id bigint, partition_id int, seqs int8range)
 RETURNS TABLE (seq bigint, flags int, "timestamp" bigint, routing_key text, kafka_key bytea, payload bytea, compression smallint,
     headers jsonb, batch_records int)
 LANGUAGE sql STABLE AS $$
     SELECT m.seq, m.flags, m."timestamp", m.routing_key, m.kafka_key, m.payload, m.compression, m.headers, m.batch_records
-      FROM __SCHEMA__.__PREFIX___kafka_queue_rows_between($1, $2, $3, '-infinity', 'infinity') m
+      FROM (SELECT) one LEFT JOIN LATERAL __SCHEMA__.__PREFIX___kafka_log_layout($1, $2) l ON true, LATERAL (
+           (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_rows_between($1, $2, $3, __SCHEMA__.__PREFIX___kafka_queue_since(l, lower($3), 5), least(__SCHEMA__.__PREFIX___kafka_queue_until(l, upper($3) - 1), l.recent_from)))
+           UNION ALL
+           SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_rows_between($1, $2, $3, l.recent_from, 'infinity') ORDER BY 1) m
 $$;
 
 -- step: decoded records, in offset order

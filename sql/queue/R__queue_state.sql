@@ -243,7 +243,7 @@ BEGIN
     SELECT least(
         greatest(log.end_seq, state.cursors[6] + 1),
         (SELECT min(lower(u.seqs)) FROM __SCHEMA__.__PREFIX___kafka_queue_deliveries(queue.id, state.deliveries) d, __SCHEMA__.__PREFIX___kafka_queue_unsettled(d) u),
-        (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = queue.id ORDER BY w.first_seq LIMIT 1))
+        (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_first_waiting(queue.id) w))
       INTO unfinished;
     RETURN greatest(__SCHEMA__.__PREFIX___kafka_queue_backlog_start(log.layout, state.cursors, log.start_seq, unfinished), log.start_seq) - 1;
 END
@@ -258,6 +258,7 @@ LANGUAGE sql VOLATILE AS $$
     DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r WHERE r.queue_id = $1;
     DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_key k WHERE k.queue_id = $1;
     DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = $1;
+    DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_floor f WHERE f.queue_id = $1;
 $$;
 
 -- step: deleting a queue deletes its state (brief SHARE ROW EXCLUSIVE on kafka_queue)
@@ -284,6 +285,7 @@ BEGIN
             SELECT r.ctid FROM __SCHEMA__.__PREFIX___kafka_queue_receipt r WHERE r.queue_id = OLD.id FOR UPDATE SKIP LOCKED));
         DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = OLD.id;
         DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_key k WHERE k.queue_id = OLD.id;
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_floor f WHERE f.queue_id = OLD.id;
     END IF;
     DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_publication p WHERE p.queue_id = OLD.id;
     DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_dead d WHERE d.queue_id = OLD.id;

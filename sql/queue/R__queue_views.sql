@@ -3,38 +3,26 @@
 
 -- step: where each queue stands
 -- One row per partition of every topic that a group reads as a queue, including partitions that it has not visited. If
--- is_current is false, consumer_offset is the only valid state. The log bounds repeat kafka_queue_log. Unlike
--- stored_cursors, cursors are never below the log start. sinces has the result of kafka_queue_since for each cursor. A view cannot compute
--- the backdate token, so it checks only the counter in it, and the age of the layout.
+-- is_current is false, consumer_offset is the only valid state. Unlike stored_cursors, cursors are never below the log start. sinces
+-- has the result of kafka_queue_since for each cursor.
 CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___kafka_queue_position AS
 SELECT g.consumer_group, g.topic_id, p.partition_id, q.id AS queue_id, c.is_current, coalesce(o.offset_value, 0) AS committed,
        CASE WHEN c.is_current THEN s.deliveries END AS deliveries,
        b.cursors,
-       coalesce(k.log_start_seq, 1) AS start_seq,
-       greatest(k.next_seq, 1, l.end_seqs[cardinality(l.end_seqs)], (
-           SELECT m.enqueue_seq + 1 FROM __SCHEMA__.__PREFIX___message m
-            WHERE m.topic_id = g.topic_id AND m.partition_id = p.partition_id AND m.enqueue_seq >= coalesce(k.log_start_seq, 1)
-              AND m.enqueued_at >= coalesce(l.recent_from, '-infinity')
-            ORDER BY m.enqueue_seq DESC LIMIT 1)) AS end_seq,
+       p.noted_start_seq AS start_seq, p.next_seq AS end_seq,
        CASE WHEN c.is_current THEN s.cursors ELSE array_fill(coalesce(o.offset_value, 0), ARRAY[10]) END AS stored_cursors,
-       ARRAY(SELECT coalesce(CASE WHEN i <> 6 AND b.cursors[i] >= coalesce(l.last_seqs[i], 0) THEN l.recent_from
-                                  ELSE l.times[width_bucket(b.cursors[i] + 1, l.end_seqs) + 1] END, '-infinity') FROM generate_series(1, 10) i) AS sinces,
-       l.end_seqs, l.times, k.purged_seq
+       ARRAY(SELECT coalesce(CASE WHEN i <> 6 AND b.cursors[i] >= coalesce(p.last_seqs[i], 0) THEN p.recent_from
+                                  ELSE p.times[width_bucket(b.cursors[i] + 1, p.end_seqs) + 1] END, '-infinity') FROM generate_series(1, 10) i) AS sinces,
+       p.end_seqs, p.times, p.purged_seq
   FROM (SELECT DISTINCT consumer_group, topic_id FROM __SCHEMA__.__PREFIX___kafka_queue) g
-  JOIN __SCHEMA__.__PREFIX___topic t ON t.id = g.topic_id AND t.kafka_deleted_at IS NULL
- CROSS JOIN LATERAL unnest(ARRAY(SELECT generate_series(0, t.partition_count - 1))) p(partition_id)
+  JOIN __SCHEMA__.__PREFIX___kafka_log_bounds p ON p.topic_id = g.topic_id
   LEFT JOIN __SCHEMA__.__PREFIX___kafka_queue q ON q.consumer_group = g.consumer_group AND q.topic_id = g.topic_id AND q.partition_id = p.partition_id
   LEFT JOIN LATERAL (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_state s WHERE s.queue_id = q.id ORDER BY s.generation DESC LIMIT 1) s ON true
   LEFT JOIN __SCHEMA__.__PREFIX___consumer_offset o ON o.consumer_group = g.consumer_group AND o.topic_id = g.topic_id AND o.partition_id = p.partition_id
-  LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition k ON k.topic_id = g.topic_id AND k.partition_id = p.partition_id
   LEFT JOIN __SCHEMA__.__PREFIX___kafka_queue_publication n ON n.queue_id = q.id
-  LEFT JOIN LATERAL (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_layout l WHERE l.topic_id = g.topic_id AND l.partition_id = p.partition_id
-                        AND l.created_at BETWEEN now() - interval '2 hours' AND statement_timestamp()
-                        AND l.backdated_rows = (SELECT coalesce(pg_sequence_last_value('__SCHEMA__.__PREFIX___kafka_backdate_seq'), 0)
-                                                 WHERE has_sequence_privilege('__SCHEMA__.__PREFIX___kafka_backdate_seq'::regclass, 'USAGE')) LIMIT 1) l ON true
  CROSS JOIN LATERAL (SELECT coalesce(NOT s.is_handed_over AND coalesce(o.offset_value >= coalesce(n.published_seq, s.published_seq), true),
                                      false) AS is_current) c
- CROSS JOIN LATERAL (SELECT ARRAY(SELECT greatest(CASE WHEN c.is_current THEN s.cursors[i] END, o.offset_value, coalesce(k.log_start_seq, 1) - 1)
+ CROSS JOIN LATERAL (SELECT ARRAY(SELECT greatest(CASE WHEN c.is_current THEN s.cursors[i] END, o.offset_value, p.noted_start_seq - 1)
                                     FROM generate_series(1, 10) i) AS cursors) b
  -- Without the row for partition -1, only the partitions whose offset was set have a position.
  WHERE q.id IS NOT NULL OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue u

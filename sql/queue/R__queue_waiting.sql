@@ -1,12 +1,5 @@
 -- Takes and removes waiting records (queues.md sections 2 and 3). The caller holds the queue's lock.
 
--- step: the waiting records of one priority that are due
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_due(queue_id bigint, priority int, at timestamptz)
-RETURNS SETOF __SCHEMA__.__PREFIX___kafka_queue_waiting
-LANGUAGE sql STABLE AS $$
-    SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = $1 AND w.priority = $2 AND w.due_at <= $3 ORDER BY w.due_at, w.first_seq
-$$;
-
 -- step: removing records from waiting rows
 -- With spares_retained, those in kafka_queue_retained remain. The remaining records of a key are blocked, so the caller must deliver
 -- a record of each returned key or unblock it.
@@ -154,6 +147,7 @@ BEGIN
                     SELECT w.ctid AS location, w AS entry, is_share_consumer AND w.delivery_count > 0 AND w.key_hash IS NULL AS is_by_offset
                       FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w
                      WHERE w.queue_id = queue.id AND w.priority = p::smallint AND w.due_at <= (SELECT clock_timestamp()) AND w.first_seq + 0 < end_seq
+                       AND w.due_at >= (SELECT f.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_floor_of(queue.id) f)
                      ORDER BY w.due_at, w.first_seq LIMIT least(max_records, 1000) + CASE WHEN is_share_consumer THEN 200 ELSE 0 END)
                 SELECT d.location, d.entry AS waiting, least(end_seq, CASE WHEN d.is_by_offset THEN lowest.until_seq END) AS until_seq
                   FROM due d, (SELECT min((r.entry).due_at) AS due_at,

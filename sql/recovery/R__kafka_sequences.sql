@@ -65,7 +65,7 @@ BEGIN
             -- A new topic must not inherit the records, or the pending deletion, of a deleted one.
             highest := greatest((SELECT max(id) FROM __SCHEMA__.__PREFIX___topic),
                                 (SELECT max(topic_id) FROM __SCHEMA__.__PREFIX___kafka_deleted_topic),
-                                (SELECT max(topic_id) FROM __SCHEMA__.__PREFIX___kafka_outbox_commit),
+                                (SELECT max(topic_id) FROM __SCHEMA__.__PREFIX___kafka_outbox),
                                 (SELECT max(topic_id) FROM __SCHEMA__.__PREFIX___kafka_job), (SELECT max(topic_id) FROM __SCHEMA__.__PREFIX___kafka_unique_key),
                                 (SELECT max(topic_id) FROM __SCHEMA__.__PREFIX___kafka_epoch_start));
         ELSIF table_name = 'message' THEN
@@ -73,7 +73,7 @@ BEGIN
             CONTINUE WHEN EXISTS (SELECT FROM pg_index WHERE NOT indisvalid
                                      AND indexrelid = to_regclass('__SCHEMA__.idx___PREFIX___message_id'));
             highest := greatest((SELECT max(id) FROM __SCHEMA__.__PREFIX___message),
-                                (SELECT max(commit_order) FROM __SCHEMA__.__PREFIX___kafka_outbox_commit),
+                                (SELECT max(commit_order) FROM __SCHEMA__.__PREFIX___kafka_outbox_order),
                                 (SELECT max(job_id) FROM __SCHEMA__.__PREFIX___kafka_outbox), (SELECT max(id) FROM __SCHEMA__.__PREFIX___kafka_job),
                                 (SELECT max(job_id) FROM __SCHEMA__.__PREFIX___kafka_unique_key));
         ELSIF table_name = 'kafka_change' THEN
@@ -160,6 +160,7 @@ CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __S
 CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___consumer_registration
     FOR EACH ROW WHEN (NEW.id <= 100) EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('consumer_registration');
 
--- step: the trigger on kafka_outbox_commit, whose commit order is a message id (brief SHARE ROW EXCLUSIVE)
-CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___kafka_outbox_commit
-    FOR EACH STATEMENT EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('kafka_outbox_commit', 'message');
+-- step: the trigger on kafka_outbox, whose commit order is a message id (brief SHARE ROW EXCLUSIVE)
+CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___kafka_outbox
+    FOR EACH STATEMENT WHEN (coalesce(pg_sequence_last_value('__SCHEMA__.__PREFIX___message_id_seq'), 0) <= 100)
+    EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence('kafka_outbox', 'message');

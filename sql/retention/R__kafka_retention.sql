@@ -6,8 +6,8 @@
 
 -- step: what each topic keeps
 -- retention_max_age_seconds and retention.ms are one fact: while they agree, the one in milliseconds is the more exact;
--- where SQL has changed the column, the column counts. in_batches: expired rows are deleted one by one. Otherwise they go
--- with their time partition, which is no more than a quarter of the topic's retention later and leaves no dead rows.
+-- where SQL has changed the column, the column counts. in_batches: expired rows are deleted one by one. Otherwise they wait
+-- until their table is dropped, which leaves no dead rows.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_retention_policies()
 RETURNS TABLE (topic_id bigint, topic_name text, partition_count int, max_age interval, partition_bytes bigint,
     topic_bytes bigint, topic_rows bigint, is_aggressive boolean, in_batches boolean)
@@ -42,7 +42,8 @@ AS $$
     )
     SELECT id, topic_name, partition_count, max_age, partition_bytes, topic_bytes, topic_rows, aggressive_retention,
            aggressive_retention OR num_nonnulls(partition_bytes, topic_bytes, topic_rows) > 0
-               OR (table_age.longest <= max_age * 1.25) IS NOT TRUE OR NOT can_drop.all_rows
+               OR (table_age.longest <= max_age * 1.25 OR max_age >= (SELECT __SCHEMA__.__PREFIX___kafka_partition_width() WHERE __SCHEMA__.__PREFIX___kafka_can_divide())) IS NOT TRUE
+               OR NOT can_drop.all_rows
       FROM policy, table_age,
            -- Not those of a default partition, none by a role that does not own the table, and none while DDL is suspended.
            (SELECT pg_has_role(c.relowner, 'USAGE') AND p.partdefid = 0 AND __SCHEMA__.__PREFIX___kafka_ddl_suspended_until() IS NULL AS all_rows
@@ -615,157 +616,6 @@ BEGIN
 END
 $$;
 
--- step: time partitions that nobody reads any more
--- Whether every row of it is before the start of its log, or of a topic that is gone. Topics that keep their records for
--- the longest are asked first: one row of theirs is enough. NULL if another session has dropped or locked it.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_is_expired(relation regclass)
-RETURNS boolean
-LANGUAGE plpgsql STABLE STRICT
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
-DECLARE
-    is_needed boolean;
-BEGIN
-    EXECUTE format('SELECT EXISTS (
-        SELECT FROM (SELECT * FROM __SCHEMA__.__PREFIX___topic WHERE kafka_deleted_at IS NULL
-                      ORDER BY nullif(retention_max_age_seconds, 0) DESC NULLS FIRST) t
-         CROSS JOIN LATERAL generate_series(0, t.partition_count - 1) AS p(id)
-          LEFT JOIN __SCHEMA__.__PREFIX___kafka_partition k ON k.topic_id = t.id AND k.partition_id = p.id
-         CROSS JOIN LATERAL (SELECT FROM %s m WHERE m.topic_id = t.id AND m.partition_id = p.id
-                                AND m.enqueue_seq >= coalesce(k.log_start_seq, 1)
-                              ORDER BY m.enqueue_seq LIMIT 1) needed)', __SCHEMA__.__PREFIX___kafka_time_partition_name(relation)) INTO is_needed;
-    -- Rolling the block back releases the lock, which would keep another session from dropping the time partition.
-    RAISE SQLSTATE 'PQ001';
-EXCEPTION WHEN SQLSTATE 'PQ001' OR undefined_table OR lock_not_available OR deadlock_detected THEN
-    RETURN NOT is_needed;
-END
-$$;
-
--- step: one of them goes
--- Returns its name; NULL: it is still needed, or a long reader is in the way, for whom nobody is made to wait longer than
--- the time-out; empty: something of the database's owner, a view perhaps, needs it, or another session has removed it, and the next one may go. The highest row of a partition moves to the present time partition, without its content, since pgQueue's clients count on from
--- it; for Kafka's it stays before the start of the log.
---
--- While it is looked at, only writers of this very time partition wait. All others do for the moment in which it goes.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_drop_expired(time_partition regclass)
-RETURNS text
-LANGUAGE plpgsql VOLATILE STRICT
-SET search_path = pg_catalog, pg_temp
-SET lock_timeout = '500ms'
-SET jit = off
-AS $$
-DECLARE
-    old record;
-BEGIN
-    -- The check below needs a snapshot that is taken after the lock.
-    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
-        RAISE WARNING 'time partition % can be dropped only under READ COMMITTED', time_partition
-            USING HINT = 'Start the job with SET TRANSACTION ISOLATION LEVEL READ COMMITTED.';
-        RETURN NULL;
-    END IF;
-    PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_schema_lock_key('time partitions'));
-    IF __SCHEMA__.__PREFIX___kafka_ddl_suspended_until() IS NOT NULL THEN
-        RETURN NULL;
-    END IF;
-    -- A long transaction may have a row in it that is not to be seen yet.
-    EXECUTE format('LOCK TABLE %s IN SHARE ROW EXCLUSIVE MODE', __SCHEMA__.__PREFIX___kafka_time_partition_name(time_partition));
-    SELECT p.*, c.relname, soon.later_at INTO old
-      FROM __SCHEMA__.__PREFIX___kafka_time_partitions() p
-      JOIN pg_class c ON c.oid = p.relation
-     CROSS JOIN LATERAL (SELECT max(n.upper_at) AS later_at
-                           FROM (SELECT next.upper_at FROM __SCHEMA__.__PREFIX___kafka_time_partitions() next
-                                  WHERE next.lower_at >= p.upper_at ORDER BY next.lower_at LIMIT 3) n) soon
-     WHERE p.relation = time_partition;
-    IF NOT FOUND THEN
-        RETURN '';
-    ELSIF __SCHEMA__.__PREFIX___kafka_is_expired(time_partition) IS NOT TRUE THEN
-        RETURN NULL;
-    ELSIF NOT __SCHEMA__.__PREFIX___kafka_queue_move_retained(old.lower_at, old.upper_at) THEN
-        RETURN NULL;
-    END IF;
-    -- Most partitions have later rows in the next time partitions already; to look into all takes long.
-    EXECUTE format('
-        WITH last AS MATERIALIZED (
-            SELECT m.*
-              FROM __SCHEMA__.__PREFIX___topic t
-             CROSS JOIN LATERAL generate_series(0, t.partition_count - 1) AS p(id)
-             CROSS JOIN LATERAL (SELECT * FROM %s m WHERE m.topic_id = t.id AND m.partition_id = p.id
-                                  ORDER BY m.enqueue_seq DESC LIMIT 1) m
-        ), idle AS MATERIALIZED (
-            SELECT * FROM last m
-             WHERE NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___message later
-                                WHERE later.topic_id = m.topic_id AND later.partition_id = m.partition_id
-                                  AND later.enqueue_seq > m.enqueue_seq
-                                  AND later.enqueued_at >= %L AND later.enqueued_at < %L)
-        )
-        INSERT INTO __SCHEMA__.__PREFIX___message (topic_id, partition_id, routing_key, enqueue_seq, priority,
-            payload, content_type_id, kafka_flags, kafka_timestamp,
-            kafka_max_timestamp, kafka_producer_id, kafka_producer_epoch, kafka_base_sequence, kafka_batch_records)
-        SELECT m.topic_id, m.partition_id, '''', m.enqueue_seq, -1, '''', m.content_type_id, m.kafka_flags & {FLAG_LOG_APPEND_TIME},
-               coalesce(m.kafka_timestamp, floor(extract(epoch FROM m.enqueued_at) * 1000)::bigint),
-               m.kafka_max_timestamp, m.kafka_producer_id, m.kafka_producer_epoch, m.kafka_base_sequence, m.kafka_batch_records
-          FROM idle m
-         WHERE NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___message later
-                            WHERE later.topic_id = m.topic_id AND later.partition_id = m.partition_id
-                              AND later.enqueue_seq > m.enqueue_seq)', time_partition, old.upper_at, old.later_at);
-    DELETE FROM __SCHEMA__.__PREFIX___message_group_lease l
-     WHERE l.message_enqueued_at >= old.lower_at AND l.message_enqueued_at < old.upper_at;
-    -- The parent first, as those who read it do: else one of them would wait here for the old one, with the lock on the
-    -- parent that is needed, and under load there is always one.
-    LOCK TABLE ONLY __SCHEMA__.__PREFIX___message IN ACCESS EXCLUSIVE MODE;
-    EXECUTE format('ALTER TABLE __SCHEMA__.__PREFIX___message DETACH PARTITION %s', time_partition);
-    EXECUTE format('DROP TABLE %s', time_partition);
-    RETURN old.relname;
-EXCEPTION
-    -- Others are in the way, a worker has just leased a message of it, or the role does not own the table.
-    WHEN lock_not_available OR deadlock_detected OR foreign_key_violation OR insufficient_privilege THEN
-        RETURN NULL;
-    WHEN undefined_table THEN
-        RETURN '';
-    WHEN dependent_objects_still_exist THEN
-        RAISE WARNING 'could not drop expired time partition %: %', time_partition, SQLERRM
-            USING HINT = 'Drop the views or other objects that depend on the partition.';
-        RETURN '';
-END
-$$;
-
--- step: those that have ended
--- Oldest first; none for a role that does not own them. One that has ended just now may still get rows of transactions that began in its time.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_ended_time_partitions(at timestamptz)
-RETURNS SETOF regclass
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT p.relation FROM __SCHEMA__.__PREFIX___kafka_time_partitions() p JOIN pg_class c ON c.oid = p.relation
-     WHERE p.upper_at <= at - interval '10 minutes' AND pg_has_role(c.relowner, 'USAGE') ORDER BY p.lower_at
-$$;
-
--- step: the oldest that can go does
--- For pg_cron. Returns as _kafka_drop_expired. Bounds of time partitions are read as Postgres prints them, and in other
--- styles it gives zones names that it does not understand, or takes for others.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_drop_time_partition(at timestamptz)
-RETURNS text
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-SET datestyle = ISO
-AS $$
-DECLARE
-    old     regclass;
-    dropped text;
-BEGIN
-    FOR old IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_ended_time_partitions(at) LOOP
-        IF __SCHEMA__.__PREFIX___kafka_is_expired(old) THEN
-            dropped := __SCHEMA__.__PREFIX___kafka_drop_expired(old);
-            IF dropped IS DISTINCT FROM '' THEN
-                RETURN dropped;
-            END IF;
-        END IF;
-    END LOOP;
-    RETURN NULL;
-END
-$$;
-
 -- step: all that waits for nobody
 -- Not the time partitions: who calls this may keep the transaction open, and with it the lock on message.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_apply_retention(at timestamptz)
@@ -788,6 +638,7 @@ BEGIN
     PERFORM __SCHEMA__.__PREFIX___kafka_advance_workers();
     PERFORM m.* FROM __SCHEMA__.__PREFIX___kafka_retention_steps() s CROSS JOIN LATERAL
         __SCHEMA__.__PREFIX___kafka_move_log_starts(at, interval '2 minutes', s.rules, s.first_partition, s.last_partition) m;
+    PERFORM __SCHEMA__.__PREFIX___kafka_release_pinned_rows(at, 0, false);
     LOOP
         -- A call lists this many rows before it applies its byte limit, and the next call lists the rest again.
         SELECT d."position", d.deleted INTO "position", part FROM __SCHEMA__.__PREFIX___kafka_delete_expired(least(most - deleted, 10000), "position") d;

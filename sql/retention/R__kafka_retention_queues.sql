@@ -302,7 +302,7 @@ DECLARE
     unfinished bigint;
 BEGIN
     SELECT * INTO queue FROM __SCHEMA__.__PREFIX___kafka_queue_cursors(grp, topic, partition) c
-     WHERE c.is_current AND (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_waiting w WHERE w.queue_id = c.queue_id ORDER BY w.first_seq LIMIT 1) IS NOT NULL;
+     WHERE c.is_current AND (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_first_waiting(c.queue_id) w) IS NOT NULL;
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;

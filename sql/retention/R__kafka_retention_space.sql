@@ -8,7 +8,7 @@ RETURNS TABLE (relation regclass, estimated_rows bigint)
 LANGUAGE sql STABLE
 SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT p.relation, c.reltuples::bigint FROM __SCHEMA__.__PREFIX___kafka_time_partitions() p JOIN pg_class c ON c.oid = p.relation
+    SELECT p.relation, c.reltuples::bigint FROM __SCHEMA__.__PREFIX___kafka_leaf_tables() p JOIN pg_class c ON c.oid = p.relation
      WHERE p.upper_at <= ended_before AND c.relkind = 'r' AND pg_has_role(c.relowner, 'USAGE') AND c.reltuples <= max_bytes / 200
        AND (SELECT __SCHEMA__.__PREFIX___kafka_ddl_suspended_until()) IS NULL
        -- Unlike pg_total_relation_size, this locks nothing.

@@ -9,12 +9,15 @@ RETURNS jsonb
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    types  CONSTANT text[] := '{topic-static,broker-static,broker-default,broker}';
+    levels jsonb[] := '{"{}","{}","{}","{}"}';
+    stored record;
 BEGIN
-    RETURN coalesce((SELECT jsonb_strip_nulls(jsonb_build_object('pgqueue.priority.bands', configs->'pgqueue.priority.bands'))
-                       FROM __SCHEMA__.__PREFIX___kafka_config WHERE resource_type = 'topic-static'), '{}')
-        || coalesce((SELECT configs FROM __SCHEMA__.__PREFIX___kafka_config WHERE resource_type = 'broker-static'), '{}')
-        || coalesce((SELECT configs FROM __SCHEMA__.__PREFIX___kafka_config WHERE resource_type = 'broker-default'), '{}')
-        || coalesce((SELECT configs FROM __SCHEMA__.__PREFIX___kafka_config WHERE resource_type = 'broker'), '{}');
+    FOR stored IN SELECT c.resource_type, c.configs FROM __SCHEMA__.__PREFIX___kafka_config c WHERE c.resource_type = ANY ('{topic-static,broker-static,broker-default,broker}') LOOP
+        levels[array_position(types, stored.resource_type)] := stored.configs;
+    END LOOP;
+    RETURN jsonb_strip_nulls(jsonb_build_object('pgqueue.priority.bands', levels[1]->'pgqueue.priority.bands')) || levels[2] || levels[3] || levels[4];
 END
 $$;
 

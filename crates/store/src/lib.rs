@@ -16,6 +16,7 @@ mod config;
 mod connectors;
 mod contention;
 mod conversion;
+mod cursor;
 mod database;
 mod error;
 mod groups;
@@ -52,7 +53,7 @@ pub use connectors::{
     KeyChanges, KeyId, KeyStatus, Notes, OutgoingRecord, Publication, RelatedBacklogs, Repair, ResyncKey, ResyncPhase,
     ResyncProgress, SinkBatch, SinkOffsets, SinkTable, SnapshotProgress, TriggerProblem,
 };
-pub use contention::{TableSpace, WriteLimits};
+pub use contention::{FreeSpace, TableSpace, WriteLimits};
 pub use conversion::Conversion;
 pub use database::{PoolUse, Tables};
 pub use error::{Backoff, StoreError};

@@ -19,6 +19,9 @@ const _: () = assert!(priority::RECORD == 5 && MAX_PRIORITY == 9);
 /// The characters that are kept of a captured row that is too large. They usually include its key.
 const ROW_PREFIX_LENGTH: usize = 100_000;
 
+/// The values that one call of `kafka_stage` takes from a table. An array holds at most 1 GB.
+const STAGED_ARRAY_BYTES: usize = 32 * 1024 * 1024;
+
 /// A regular expression for the default names of the topics that DataHub's Events API reads.
 const DATAHUB_EVENT_TOPICS: &str = "PlatformEvent_v1|MetadataChangeLog_(Versioned|Timeseries)_v1";
 
@@ -40,6 +43,7 @@ static CONSTANTS: LazyLock<HashMap<&str, String>> = LazyLock::new(|| {
         ("MAX_TOPIC_NAME_LENGTH", wire::MAX_TOPIC_NAME_LEN.to_string()),
         ("INTERNAL_TOPICS", internal_topics.join(", ")),
         ("ROW_PREFIX_LENGTH", ROW_PREFIX_LENGTH.to_string()),
+        ("STAGED_ARRAY_BYTES", STAGED_ARRAY_BYTES.to_string()),
         ("DATAHUB_EVENT_TOPICS", DATAHUB_EVENT_TOPICS.to_owned()),
         ("DEFAULT_PRIORITY", priority::RECORD.to_string()),
         ("DEFAULT_PARTITIONS", defaults::PARTITIONS.to_string()),

@@ -101,7 +101,7 @@ impl Store {
         let conversion = Conversion::new(db.clone());
         Ok(Store {
             queue_sweeper: QueueSweeper::new(db.clone()),
-            queue_upkeep: QueueUpkeep::new(db.clone(), log.clone(), locator.clone()),
+            queue_upkeep: QueueUpkeep::new(db.clone(), log.clone()),
             pending_dead_letters: PendingDeadLetters::new(db.clone()),
             redrive: Redrive::new(db.clone()),
             connectors: Arc::new(Connectors::new(db.clone(), log.clone(), recovery.clone())),

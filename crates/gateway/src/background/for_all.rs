@@ -22,7 +22,7 @@ use crate::{
 const SLOT: i32 = 0;
 const MAX_CLEANUP_PAUSE: Duration = Duration::from_secs(60);
 
-pub(super) const FOR_ALL: [Periodic<Shared>; 20] = [
+pub(super) const FOR_ALL: [Periodic<Shared>; 22] = [
     Periodic {
         name: "maintain the time partitions",
         // A look costs little, and without a time partition for now nothing can be written.
@@ -30,6 +30,21 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 20] = [
         turn: slot_is_owned,
         wake: never,
         run: |shared| Box::pin(keep_time_partitions(shared)),
+    },
+    Periodic {
+        name: "divide the current time partition by retention class",
+        period: |_| Duration::from_secs(3_600),
+        // Only this gateway knows at once that a client has changed a topic.
+        turn: |shared| Box::pin(shared.readiness.prepared()),
+        wake: |shared| Box::pin(shared.store.catalog.topic_changed()),
+        run: |shared| Box::pin(divide_current_time_partition(shared)),
+    },
+    Periodic {
+        name: "rotate the order of the SQL outbox",
+        period: |_| Duration::from_secs(30),
+        turn: slot_is_owned,
+        wake: never,
+        run: |shared| Box::pin(async move { shared.store.log.rotate_outbox().await.map(|()| Next::InTime) }),
     },
     Periodic {
         name: "checkpoint the log end offsets",
@@ -167,18 +182,19 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 20] = [
         run: |shared| Box::pin(async move { shared.store.queue_upkeep.compact().await.map(|()| Next::InTime) }),
     },
     Periodic {
-        name: "locate the records of queues in the time partitions",
+        name: "locate the records of logs in the time partitions",
         period: |_| Duration::from_secs(2),
         turn: slot_is_owned,
         wake: never,
-        run: |shared| Box::pin(refresh_queue_layouts(shared)),
+        run: |shared| Box::pin(refresh_layouts(shared)),
     },
 ];
 
-async fn refresh_queue_layouts(shared: Arc<Shared>) -> Result<Next, StoreError> {
-    if shared.store.wake_ups.may_have_queues() {
-        shared.store.queue_upkeep.refresh_layouts().await?;
-    }
+/// Runs for at most a fifth of the time while backdated rows keep invalidating the layouts.
+async fn refresh_layouts(shared: Arc<Shared>) -> Result<Next, StoreError> {
+    let started = Instant::now();
+    shared.store.queue_upkeep.refresh_layouts().await?;
+    sleep((started.elapsed() * 4).min(MAX_CLEANUP_PAUSE)).await;
     Ok(Next::InTime)
 }
 
@@ -330,8 +346,22 @@ async fn look_for_abandoned(shared: Arc<Shared>) -> Result<Next, StoreError> {
 
 /// Partitions for now and ahead, and the indexes that a migration had to leave for later; with `--no-migrate` they are
 /// left to the next one.
+/// Runs for at most half of the time while clients create many topics.
+async fn divide_current_time_partition(shared: Arc<Shared>) -> Result<Next, StoreError> {
+    if shared.config.maintenance.maintenance == Switch::Off {
+        return Ok(Next::Never);
+    }
+    let started = Instant::now();
+    shared.store.schema.divide_time_partitions(true).await?;
+    sleep(started.elapsed()).await;
+    Ok(Next::InTime)
+}
+
 async fn keep_time_partitions(shared: Arc<Shared>) -> Result<Next, StoreError> {
     shared.store.schema.maintain_time_partitions().await?;
+    if shared.config.maintenance.maintenance != Switch::Off {
+        shared.store.schema.divide_time_partitions(false).await?;
+    }
     let complete = shared.config.no_migrate || shared.store.schema.build_indexes().await?;
     Ok(if complete { Next::InTime } else { Next::Soon })
 }

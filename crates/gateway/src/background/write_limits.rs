@@ -6,7 +6,7 @@ use std::{
 };
 
 use futures::future::BoxFuture;
-use store::{Reservation, StoreError, TableSpace, WriteLimits};
+use store::{FreeSpace, Reservation, StoreError, TableSpace, WriteLimits};
 
 use crate::{background::until_the_end, operations::Shared, runtime::freeze::FreezeDetector};
 
@@ -55,6 +55,13 @@ impl WriteLimits for GatewayLimits {
 
     fn is_disk_low(&self) -> bool {
         self.shared.upgrade().and_then(|shared| shared.limits.disk.volume()).is_some_and(|volume| volume.is_low())
+    }
+
+    fn free_space(&self) -> Option<FreeSpace> {
+        let limits = &self.shared.upgrade()?.limits;
+        let volumes = || [limits.disk.volume(), limits.storage_budget.volume()].into_iter().flatten();
+        let available_bytes = volumes().map(|volume| volume.available_bytes).min()?;
+        Some(FreeSpace { available_bytes, is_low: volumes().any(|volume| volume.is_low()) })
     }
 
     fn reserve_for_commit(&self, bytes: usize) -> BoxFuture<'_, Reservation> {

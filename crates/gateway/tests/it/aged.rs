@@ -134,3 +134,16 @@ async fn costs_do_not_grow_in_tables_that_were_analyzed_while_empty() {
     }
     assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn costs_do_not_grow_under_an_old_snapshot() {
+    let mut deployment = Box::pin(Deployment::filled(SMALL)).await;
+    let mut holder = deployment.gateway.database().connection().await;
+    run(&mut holder, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT").await;
+    deployment.pass().await;
+    deployment.workload.churn(300).await;
+    let baseline = deployment.baseline().await;
+    deployment.workload.churn(3_000).await;
+    let violations = deployment.violations(Growth::DeadRows, &baseline).await;
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
+}

@@ -79,6 +79,7 @@ impl Catalog {
     /// later write may have been cached already.
     pub(super) async fn cache_written(&self, topic: Topic) -> Arc<Topic> {
         let committed_at = Instant::now();
+        self.changes.notify_one();
         let reread = async {
             let mut connection = self.db.acquire_for_coordination().await?;
             self.ask_on(&mut connection, &HashSet::from([TopicRef::Name(&topic.name)])).await

@@ -7,12 +7,12 @@ use sqlx::{Row, postgres::PgRow};
 use uuid::Uuid;
 
 use super::{
-    cursor::{ChangeCursor, ReadState},
     handle::{Connector, ConnectorError, Connectors},
     resync::KeyChanges,
     transaction::{OutgoingRecord, Progress, only_row},
 };
 use crate::{
+    cursor::{ChangeCursor, ReadState},
     database::{Bind, Bound},
     error::StoreError,
 };

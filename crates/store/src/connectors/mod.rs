@@ -1,7 +1,6 @@
 //! The tables and statements of captures and sinks (connectors.md). The `connectors` crate converts the rows.
 
 mod capture;
-mod cursor;
 mod handle;
 mod inspection;
 mod resync;
@@ -11,8 +10,8 @@ mod status;
 mod transaction;
 mod triggers;
 
+pub use crate::cursor::ChangeCursor;
 pub use capture::{Change, Changes, Chunk, Publication, Repair, SnapshotProgress};
-pub use cursor::ChangeCursor;
 pub use handle::{Connector, ConnectorError, Connectors, Notes};
 pub use resync::{KeyChanges, KeyId, KeyStatus, ResyncKey, ResyncPhase, ResyncProgress};
 pub use sink::{RelatedBacklogs, SinkBatch, SinkOffsets, SinkTable};

@@ -55,13 +55,8 @@ statements! {
           {kafka_require}(EXISTS (SELECT FROM advanced), 'the connector has changed')::text";
 
     /// ($1 topic, $2 partitions, $3 text keys, $4 binary keys, $5 values, $6 headers). Fails if the topic is deleted.
-    send: "WITH this AS MATERIALIZED (SELECT {kafka_outbox_key}(pg_current_xact_id()) AS id FROM {kafka_require}( \
-            EXISTS (SELECT FROM {topic} WHERE id = $1 AND kafka_deleted_at IS NULL), 'the topic was deleted')), \
-          partitions AS (INSERT INTO {kafka_outbox_commit} (transaction_id, topic_id, partition_id) \
-            SELECT (SELECT id FROM this), $1, p FROM (SELECT DISTINCT unnest($2::int[])) d(p) ON CONFLICT DO NOTHING) \
-        INSERT INTO {kafka_outbox} (transaction_id, topic_id, partition_id, key, binary_key, value, headers) \
-        SELECT (SELECT id FROM this), $1, unnest($2::int[]), unnest($3::text[]), unnest($4::bytea[]), unnest($5::bytea[]), \
-          unnest($6::text[])::jsonb";
+    send: "SELECT {kafka_stage}($1, $5, $3, $4, $6::text[]::jsonb[], $2) FROM {kafka_require}( \
+        EXISTS (SELECT FROM {topic} WHERE id = $1 AND kafka_deleted_at IS NULL), 'the topic was deleted')";
 
     /// ($1 connector, $2 request) → result, error_code, error.
     run_as_creator: "SELECT result, error_code, error FROM {kafka_run_as_creator}($1, $2)";

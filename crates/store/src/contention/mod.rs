@@ -6,7 +6,7 @@ mod write_limits;
 use std::sync::OnceLock;
 
 pub(crate) use lock_waits::{FIRST_LOCK_WAIT_MS, LockWaits, retry_locked};
-pub use write_limits::{TableSpace, WriteLimits};
+pub use write_limits::{FreeSpace, TableSpace, WriteLimits};
 
 /// State shared by all users of one set of connection pools.
 #[derive(Default)]

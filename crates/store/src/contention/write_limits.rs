@@ -12,6 +12,13 @@ pub struct TableSpace {
     pub toast_bytes: u64,
 }
 
+/// The space that is left on the built-in server's volume or in the storage budget, whichever is less.
+#[derive(Debug, Clone, Copy)]
+pub struct FreeSpace {
+    pub available_bytes: u64,
+    pub is_low: bool,
+}
+
 /// The conditions that a serving gateway places on writes.
 pub trait WriteLimits: Send + Sync {
     /// Whether the gateway was frozen since `queued_at` or its lease has expired. Clients may have resent the batch elsewhere.
@@ -28,6 +35,11 @@ pub trait WriteLimits: Send + Sync {
 
     /// Whether the database's volume is known to be low on space. The gateway's role is then a superuser.
     fn is_disk_low(&self) -> bool;
+
+    /// `None` if the space is unknown.
+    fn free_space(&self) -> Option<FreeSpace> {
+        None
+    }
 
     /// Waits for memory to decompress a batch of a committing transaction. Dropping the result releases the memory.
     fn reserve_for_commit(&self, bytes: usize) -> BoxFuture<'_, Box<dyn Send + Sync>>;

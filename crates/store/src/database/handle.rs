@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     config::StoreConfig,
-    contention::Contention,
+    contention::{Contention, FreeSpace},
     error::{READ_ONLY_DATABASE, StoreError},
 };
 
@@ -214,6 +214,10 @@ impl Database {
         if let Some(pools) = self.inner.primary.pools_now() {
             pools.close_all_idle().await;
         }
+    }
+
+    pub(crate) fn free_space(&self) -> Option<FreeSpace> {
+        self.contention().limits.get()?.free_space()
     }
 
     pub(crate) fn is_disk_low(&self) -> bool {

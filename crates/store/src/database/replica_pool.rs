@@ -10,7 +10,7 @@ use std::{
 };
 
 use postgres_transport::{Relay, Server};
-use sqlx::{ConnectOptions, Connection, PgConnection};
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection};
 use tokio::{
     sync::{OnceCell, OwnedSemaphorePermit, Semaphore},
     time::timeout,
@@ -83,13 +83,20 @@ impl ReplicaPool {
         Some(ReplicaPermit { _permit: permit })
     }
 
-    /// The caller must apply a timeout.
-    pub(crate) async fn begin(self: &Arc<Self>, permit: ReplicaPermit) -> Result<ReplicaSnapshot, StoreError> {
+    /// The caller must apply a timeout. `message` is locked before the snapshot is taken, which could otherwise miss the
+    /// rows of a rewritten time partition (storage.md D17).
+    pub(crate) async fn begin(
+        self: &Arc<Self>,
+        permit: ReplicaPermit,
+        message: Option<&str>,
+    ) -> Result<ReplicaSnapshot, StoreError> {
         let (mut connection, opened_at) = match self.take_idle() {
             Some(idle) => (idle.connection, idle.opened_at),
             None => (self.relay.options().connect().await?, Instant::now()),
         };
-        sqlx::raw_sql("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY").execute(&mut connection).await?;
+        let lock = message.map(|message| format!("; LOCK ONLY {message} IN ACCESS SHARE MODE")).unwrap_or_default();
+        let begin = format!("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY{lock}");
+        sqlx::raw_sql(AssertSqlSafe(begin)).execute(&mut connection).await?;
         Ok(ReplicaSnapshot { connection, opened_at, pool: Arc::clone(self), permit })
     }
 

@@ -16,22 +16,14 @@ const MARGIN_US: i64 = HOUR_US / 4;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Horizon {
     pub(crate) token: i64,
-    /// A whole hour, so that statements with this constant are rarely planned again.
     pub(crate) recent_from: Timestamp,
-}
-
-impl Horizon {
-    /// A horizon that holds for both, if they have the same token.
-    pub(super) fn merge(self, other: Horizon) -> Option<Horizon> {
-        (self.token == other.token).then_some(Horizon { recent_from: self.recent_from.min(other.recent_from), ..self })
-    }
 }
 
 /// The state of the database during one statement.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Sample {
-    pub(super) token: i64,
-    pub(super) time: Timestamp,
+struct Sample {
+    token: i64,
+    time: Timestamp,
     /// Transactions below this ID had ended at the statement's snapshot.
     xmin: i64,
     /// Transactions from this ID on had written nothing when the token was read.
@@ -40,15 +32,10 @@ pub(super) struct Sample {
 
 impl Sample {
     /// `None` if backdated rows are not counted, or the server is a standby.
-    pub(super) fn read(row: &PgRow) -> Result<Option<Sample>, sqlx::Error> {
+    fn read(row: &PgRow) -> Result<Option<Sample>, sqlx::Error> {
         let Some(token) = row.try_get("token")? else { return Ok(None) };
         let (time, xmin, next_xid) = (row.try_get("sampled_at")?, row.try_get("xmin")?, row.try_get("next_xid")?);
         Ok(Some(Sample { token, time, xmin, next_xid }))
-    }
-
-    /// Whether the horizon holds for this sample's statement. It does not after the clock was set back.
-    pub(super) fn confirms(&self, horizon: Horizon) -> bool {
-        self.token == horizon.token && self.time.0 >= horizon.recent_from.0 + MARGIN_US * 2 / 3
     }
 
     fn horizon(&self) -> Horizon {
@@ -59,24 +46,26 @@ impl Sample {
 
 /// Earlier samples, for statements during which other transactions are running.
 #[derive(Default)]
-pub(super) struct Horizons {
+pub(crate) struct Horizons {
     /// The latest sample whose running transactions are known to have ended.
     settled: Option<Sample>,
     /// The earliest sample after that.
     pending: Option<Sample>,
-    pub(super) latest_token: Option<i64>,
 }
 
 impl Horizons {
-    /// Returns the latest horizon for the result of the sampled statement.
-    pub(super) fn observe(&mut self, sample: Sample) -> Option<Horizon> {
+    /// Returns the latest horizon for snapshots that are taken after the statement of this row.
+    pub(crate) fn read(&mut self, row: &PgRow) -> Result<Option<Horizon>, sqlx::Error> {
+        Ok(Sample::read(row)?.and_then(|sample| self.observe(sample)))
+    }
+
+    fn observe(&mut self, sample: Sample) -> Option<Horizon> {
         let has_ended = |earlier: &Sample| earlier.token == sample.token && earlier.next_xid <= sample.xmin;
         let found = [Some(sample), self.pending, self.settled].into_iter().flatten().find(has_ended);
         if self.pending.is_none_or(|pending| pending.token != sample.token || has_ended(&pending)) {
             self.pending = Some(sample);
         }
         self.settled = found.or(self.settled);
-        self.latest_token = Some(sample.token);
         found.map(|found| found.horizon())
     }
 }
@@ -101,13 +90,5 @@ mod tests {
         assert_eq!(hour(sample(7, 5, 50, 50)), Some(5));
         assert_eq!(hour(sample(8, 6, 50, 51)), None, "transaction 50 may have written the backdated row");
         assert_eq!(hour(sample(8, 7, 51, 60)), Some(6));
-    }
-
-    #[test]
-    fn a_horizon_ends_when_the_token_changes_or_the_clock_is_set_back() {
-        let horizon = sample(7, 5, 1, 1).horizon();
-        assert!(sample(7, 5, 1, 1).confirms(horizon) && sample(7, 500, 1, 1).confirms(horizon));
-        assert!(!sample(8, 5, 1, 1).confirms(horizon));
-        assert!(!sample(7, 4, 1, 1).confirms(horizon));
     }
 }

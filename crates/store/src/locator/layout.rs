@@ -3,19 +3,17 @@
 use std::{
     ops::Range,
     sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
 };
 
-use super::{
-    horizon::{Horizon, Sample},
-    time_bounds::TimeBounds,
-};
+use sqlx::{Row, postgres::PgRow};
+
+use super::{horizon::Horizon, time_bounds::TimeBounds};
 use crate::{offset::Seq, record::Timestamp};
 
-/// The rows of a log in one time partition. Parts overlap if a transaction was open at their boundary, or if a writer
-/// set `enqueued_at`.
+/// Consecutive seqs of a log, and the times of their rows, which usually lie in one time partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Part {
-    /// From the first record to the last.
     pub(super) seqs: Range<Seq>,
     pub(super) times: Range<Timestamp>,
 }
@@ -25,23 +23,47 @@ pub(super) struct Part {
 pub(crate) struct Layout {
     /// Sorted by their first seq.
     pub(super) parts: Vec<Part>,
-    /// The time partition that receives new rows.
-    pub(super) current: Option<Range<Timestamp>>,
+    /// From the end of the parts through the time partition that receives new rows.
+    current: Option<Range<Timestamp>>,
+    /// The remaining duration of that time partition.
+    pub(super) lifetime: Duration,
     pub(super) horizon: Option<Horizon>,
     /// The last read skipped offsets, so the next cannot rely on a hint.
     pub(super) has_gaps: AtomicBool,
 }
 
 /// Checks layouts for queries whose conditions do not check them.
-pub(crate) struct Verifier(pub(super) Option<Sample>);
+pub(crate) struct Verifier(pub(super) Option<i64>);
 
 impl Verifier {
     pub(crate) fn accepts(&self, layout: &Layout) -> bool {
-        self.0.zip(layout.horizon).is_some_and(|(sample, horizon)| sample.confirms(horizon))
+        layout.horizon.is_some_and(|horizon| Some(horizon.token) == self.0)
     }
 }
 
 impl Layout {
+    pub(super) fn read(row: &PgRow) -> Result<Layout, sqlx::Error> {
+        let time = |column| row.try_get::<Option<Timestamp>, _>(column);
+        let times = |column| row.try_get::<Option<Vec<Timestamp>>, _>(column).map(Option::unwrap_or_default);
+        let ends = row.try_get::<Option<Vec<i64>>, _>("end_seqs")?.unwrap_or_default();
+        let start = row.try_get::<Option<i64>, _>("start_seq")?.unwrap_or(1);
+        let starts = ends.first().map(|end| start.min(*end)).into_iter().chain(ends.iter().copied());
+        let parts = (starts.zip(&ends).zip(times("times")?.into_iter().zip(times("upper_times")?)))
+            .map(|((start, end), (lower, upper))| Part { seqs: Seq::new(start)..Seq::new(*end), times: lower..upper });
+        let (token, recent_from, until) = (row.try_get("token")?, time("recent_from")?, time("current_until")?);
+        let current_token: Option<i64> = row.try_get("current_token")?;
+        let horizon = current_token.filter(|_| current_token == token).zip(recent_from);
+        Ok(Layout {
+            parts: parts.collect(),
+            current: recent_from.or(time("current_from")?).zip(until).map(|(from, until)| from..until),
+            lifetime: Duration::from_micros(
+                until.zip(time("read_at")?).map_or(0, |(until, now)| until.0.abs_diff(now.0)),
+            ),
+            horizon: horizon.map(|(token, recent_from)| Horizon { token, recent_from }),
+            has_gaps: AtomicBool::new(false),
+        })
+    }
+
     /// The time partition that probably holds this record. A record found there is right, because seqs are unique.
     pub(crate) fn hint(&self, seq: Seq) -> Option<Range<Timestamp>> {
         if self.has_gaps.load(Ordering::Relaxed) {
@@ -60,25 +82,14 @@ impl Layout {
 
     /// Bounds for every row that has a record in this range.
     pub(crate) fn bounds(&self, seqs: &Range<Seq>) -> TimeBounds {
-        let Some(mut horizon) = self.horizon else { return TimeBounds::ANY };
-        // A bound within a time partition filters rows, so a search for one row would read all those before the bound.
-        if let Some(part) = self.parts.iter().rev().find(|part| part.times.contains(&horizon.recent_from)) {
-            horizon.recent_from = part.times.start;
-        }
-        let parts = || self.parts.iter().filter(|part| part.seqs.start < seqs.end && seqs.start < part.seqs.end);
+        let Some(horizon) = self.horizon else { return TimeBounds::ANY };
+        // The first part also covers the retained records below the log start (queues.md section 7).
+        let end = self.parts.first().map_or(seqs.end, |first| seqs.end.max(first.seqs.start.next()));
+        let parts = || self.parts.iter().filter(|part| part.seqs.start < end && seqs.start < part.seqs.end);
         TimeBounds {
             lower: parts().map(|part| part.times.start).min().unwrap_or(Timestamp::MAX),
             upper: parts().map(|part| part.times.end).max().unwrap_or(Timestamp::MAX),
             horizon: Some(horizon),
-        }
-    }
-
-    /// The same for a range that may include retained records below the log start (queues.md section 7).
-    pub(crate) fn bounds_with_retained(&self, seqs: &Range<Seq>) -> TimeBounds {
-        if self.parts.first().is_some_and(|first| first.seqs.start <= seqs.start) {
-            self.bounds(seqs)
-        } else {
-            TimeBounds::ANY
         }
     }
 
@@ -153,16 +164,6 @@ mod tests {
         assert_eq!(times(5..500), 0..4);
         assert!(times(40..90).is_empty() && times(101..500).is_empty());
         assert_eq!(Layout { horizon: None, ..layout() }.bounds(&seqs(1..2)), TimeBounds::ANY);
-    }
-
-    #[test]
-    fn bounds_include_all_or_none_of_a_part() {
-        let recent_from = |time| {
-            let mut layout = Layout { horizon: Some(Horizon { token: 1, recent_from: Timestamp(time) }), ..layout() };
-            layout.parts[3].times.end = Timestamp(10);
-            layout.bounds(&seqs(1..2)).horizon.map(|horizon| horizon.recent_from.0)
-        };
-        assert_eq!([3, 9, 10, 11].map(recent_from), [3, 3, 10, 11].map(Some));
     }
 
     #[test]

@@ -2,7 +2,11 @@
 
 use sqlx::PgConnection;
 
-use super::{end_search::StartCheck, handle::Locator, log_rows::LogBounds, time_bounds::BindBounds};
+use super::{
+    ends::{LogBounds, StartCheck},
+    handle::Locator,
+    time_bounds::BindBounds,
+};
 use crate::{
     database::Statement,
     error::StoreError,

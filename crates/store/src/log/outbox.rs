@@ -2,17 +2,19 @@
 
 use std::time::{Duration, Instant};
 
-use sqlx::Row;
+use sqlx::{Connection, Row};
 
 use crate::{
-    error::StoreError,
-    locator::StartCheck,
+    error::{StoreError, is_query_canceled},
     log::Log,
-    partition::{BindPartitions, PartitionKey},
+    partition::PartitionKey,
 };
 
 /// Between two looks while something is sent.
 const TICK: Duration = Duration::from_millis(10);
+/// The same for a short time after an append.
+const FAST_TICK: Duration = Duration::from_millis(1);
+const FAST_FOR: Duration = Duration::from_millis(20);
 /// After a transaction that has sent something the next one is likely for so long.
 const BUSY: Duration = Duration::from_secs(30);
 /// What others that append to the same partitions wait for at most.
@@ -34,7 +36,8 @@ impl Log {
                 }
                 // Other partitions go on.
                 Ok(_) | Err(StoreError::Refused(_)) if busy_at.is_some_and(|at| at.elapsed() <= BUSY) => {
-                    tokio::time::sleep(TICK).await;
+                    let is_fast = busy_at.is_some_and(|at| at.elapsed() <= FAST_FOR);
+                    tokio::time::sleep(if is_fast { FAST_TICK } else { TICK }).await;
                 }
                 left => return left.map(drop),
             }
@@ -53,23 +56,22 @@ impl Log {
             return Ok(waiting);
         }
         // Restores a log end that fell because a time partition was emptied or dropped (storage.md D3).
-        let (served, others): (Vec<PartitionKey>, Vec<PartitionKey>) =
-            waiting.iter().partition(|key| self.state.waiters.end(**key).is_some());
+        let served = Vec::from_iter(waiting.into_iter().filter(|key| self.state.waiters.end(*key).is_some()));
         self.poll_ends(&served).await?;
         let mut connection = self.db.acquire_for_coordination().await?;
-        // With the last rows known, the append need not search the old time partitions while it holds the locks.
-        self.locator.ends(&mut connection, &others, StartCheck::Cached).await?;
-        let (horizon, last_rows) = self.locator.last_rows(&waiting);
         let (mut appended, mut refused) = (Vec::new(), None);
         let recovery_epoch = self.recovery.epoch(&mut connection).await?;
-        let statement = self.state.statements.empty_outbox().bind(RECORDS).bind(recovery_epoch);
-        let statement = statement
-            .bind_partitions(last_rows.iter().map(|(key, ..)| key))
-            .bind(last_rows.iter().map(|(_, seq, _)| seq.get()).collect::<Vec<_>>())
-            .bind(last_rows.iter().map(|(.., enqueued_at)| *enqueued_at).collect::<Vec<_>>())
-            .bind(horizon.map(|horizon| horizon.token))
-            .bind(horizon.map(|horizon| horizon.recent_from));
-        for row in statement.fetch_all(&mut *connection).await? {
+        let statement = || self.state.statements.empty_outbox().bind(RECORDS).bind(recovery_epoch);
+        let rows = match statement().fetch_all(&mut *connection).await {
+            // The first call after an outage puts the whole backlog in order, and must finish for any record to be appended.
+            Err(error) if is_query_canceled(&error) => {
+                let mut transaction = connection.begin_with("BEGIN; SET LOCAL statement_timeout = '1h'").await?;
+                let rows = statement().fetch_all(&mut *transaction).await?;
+                transaction.commit().await.map(|()| rows)?
+            }
+            rows => rows?,
+        };
+        for row in rows {
             let partition = PartitionKey::read(&row)?;
             match row.try_get::<Option<String>, _>("refusal")? {
                 None => appended.push(partition),
@@ -82,6 +84,16 @@ impl Log {
             }
             _ => Ok(appended),
         }
+    }
+
+    /// Reclaims the space of the outbox's order: each call switches its table or truncates the idle one.
+    ///
+    /// # Errors
+    /// If the statement fails.
+    pub async fn rotate_outbox(&self) -> Result<(), StoreError> {
+        let mut connection = self.db.acquire_for_coordination().await?;
+        self.state.statements.rotate_outbox().execute(&mut *connection).await?;
+        Ok(())
     }
 
     async fn outbox_partitions(&self) -> Result<Vec<PartitionKey>, StoreError> {

@@ -84,18 +84,14 @@ statements! {
     has_triggers: "SELECT EXISTS (SELECT FROM pg_trigger \
           WHERE tgrelid = '{message}'::regclass AND NOT tgisinternal AND tgtype & 7 = 7 AND tgenabled <> 'D') AS has_triggers";
 
-    /// ($1 how many records, about; $2 recovery epoch; $3 topic ids, $4 partition ids, $5 seqs and $6 times of known last
-    /// rows; $7 token and $8 start of their horizon) → topic_id, partition_id where records of committed transactions of SQL
-    /// were appended, or not, with the refusal. `kafka_lock_partitions` reads the known rows from the setting.
-    empty_outbox: "SELECT topic_id, partition_id, refusal FROM {kafka_empty_outbox}((SELECT $1 \
-          WHERE set_config('pgqueue.last_rows', jsonb_build_object('token', $7::bigint, 'recent_from', $8::timestamptz, 'rows', \
-            (SELECT jsonb_object_agg({partition_key}, jsonb_build_array(seq, enqueued_at)) \
-              FROM unnest($3::bigint[], $4::int[], $5::bigint[], $6::timestamptz[]) AS k(topic_id, partition_id, seq, enqueued_at)) \
-            )::text, true) IS NOT NULL)) \
-        WHERE {kafka_recovery_epoch}() = $2";
+    /// ($1 how many records, about; $2 recovery epoch) → topic_id, partition_id where records of committed transactions of
+    /// SQL were appended, or not, with the refusal.
+    empty_outbox: "SELECT topic_id, partition_id, refusal FROM {kafka_empty_outbox}($1) WHERE {kafka_recovery_epoch}() = $2";
 
-    /// → topic_id, partition_id of the partitions with committed records in the outbox. Commit markers appear as topic 0.
-    outbox_partitions: "SELECT DISTINCT topic_id, partition_id FROM {kafka_outbox_commit}";
+    /// → topic_id, partition_id of the partitions with committed records in the outbox.
+    outbox_partitions: "SELECT DISTINCT topic_id, partition_id FROM (TABLE {kafka_outbox_commit} LIMIT 20000) c";
+
+    rotate_outbox: "SELECT {kafka_outbox_rotate}()";
 
     /// ($1 topic, $2 partition, $3 first seq) → the row with the largest timestamp, the first of them. Reads all of them.
     largest_timestamp: "SELECT {first_seq} AS first_seq, m.enqueue_seq, coalesce(m.kafka_timestamp, {enqueued_ms}) AS timestamp, \

@@ -122,7 +122,7 @@ impl Replicas {
         let pooler_check = timeout(POOLER_CHECK_TIMEOUT, replica.pool.check_pooler()).await;
         pooler_check.map_err(|_| timed_out(POOLER_CHECK_TIMEOUT))??;
         let query = async {
-            let mut snapshot = replica.pool.begin(permit).await?;
+            let mut snapshot = replica.pool.begin(permit, None).await?;
             let row = self.inner.statements.position().fetch_one(&mut snapshot.connection).await?;
             snapshot.release();
             Ok(Position::read(&row)?)

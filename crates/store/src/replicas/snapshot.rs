@@ -54,7 +54,7 @@ impl Replicas {
         let primary = self.inner.primary.borrow().clone()?;
         let allowed_lag = primary.allowed_lag(self.recovery.known_epoch(), config.max_lag(), Instant::now())?;
         let attempt = async {
-            let mut snapshot = replica.pool.begin(permit).await?;
+            let mut snapshot = replica.pool.begin(permit, Some(&self.db.tables().message)).await?;
             let end = self.readable_end(&mut snapshot, &primary.position, allowed_lag, partition, offsets).await?;
             let Some(end) = end else {
                 snapshot.release();

@@ -1,10 +1,11 @@
 -- -> table_bytes, toast_bytes: three quarters of the part of the current time partition's files that its rows do not take, from a
 -- sample of about 2,000 pages. Zero while VACUUM has yet to remove many deleted rows. Values above 2,000 bytes are in the TOAST table.
 WITH part AS MATERIALIZED (
-    SELECT p.lower_at, p.upper_at, s.*, least(1, 2000 * 8192.0 / greatest(s.table_bytes, 1)) AS share, pg_stat_get_dead_tuples(c.oid) AS dead_rows
-      FROM {kafka_time_partitions}() p JOIN pg_class c ON c.oid = p.relation,
-           LATERAL (SELECT pg_relation_size(c.oid) AS table_bytes, coalesce(pg_relation_size(nullif(c.reltoastrelid, 0)), 0) AS toast_bytes) s
-     WHERE p.lower_at <= now() AND p.upper_at > now()
+    SELECT s.*, least(1, 2000 * 8192.0 / greatest(s.table_bytes, 1))::float4 AS share
+      FROM (SELECT p.lower_at, p.upper_at, sum(pg_relation_size(c.oid)) AS table_bytes, sum(pg_stat_get_dead_tuples(c.oid)) AS dead_rows,
+                   coalesce(sum(pg_relation_size(nullif(c.reltoastrelid, 0))), 0) AS toast_bytes
+              FROM {kafka_leaf_tables}() p JOIN pg_class c ON c.oid = p.relation
+             WHERE p.lower_at <= now() AND p.upper_at > now() GROUP BY 1, 2) s
 ), sample AS (
     SELECT count(*) AS rows, coalesce(sum(CASE WHEN r.bytes > 2000 THEN 300 ELSE r.bytes END), 0) AS table_bytes,
            coalesce(sum(r.bytes) FILTER (WHERE r.bytes > 2000), 0) AS toast_bytes

@@ -4,6 +4,7 @@
 mod compact;
 mod handle;
 mod registrations;
+mod rewrite;
 mod run;
 mod space;
 mod statements;

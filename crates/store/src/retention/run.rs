@@ -20,7 +20,7 @@ pub struct Removed {
     /// Records of compacted topics that a later one with the same key has superseded.
     pub superseded: u64,
     pub time_partitions: Vec<String>,
-    /// Time partitions that were rewritten without the space of their deleted rows.
+    /// Time partitions that were rewritten without their deleted or expired rows.
     pub shrunk_time_partitions: Vec<String>,
     /// Marks of pgQueue's workers on messages that their group has left behind.
     pub marks: u64,
@@ -60,7 +60,10 @@ impl Retention {
         while let Some(name) = removed.note(self.drop_time_partition().await) {
             removed.time_partitions.push(name);
         }
-        removed.shrunk_time_partitions = removed.note(self.shrink_time_partitions().await);
+        removed.shrunk_time_partitions = removed.note(self.rewrite_tables().await);
+        removed.rows += removed.note(self.delete_pinned_rows(ROWS_AT_ONCE).await);
+        let shrunk = removed.note(self.shrink_time_partitions().await);
+        removed.shrunk_time_partitions.extend(shrunk);
         removed.marks = removed.note(self.delete_leftovers(ROWS_AT_ONCE).await);
         // The first time it takes minutes for a large topic.
         removed.superseded = removed.note(self.compact(self.floor()).await);

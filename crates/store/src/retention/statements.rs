@@ -68,6 +68,20 @@ statements! {
     drop_expired: "SELECT CASE WHEN relation IS NULL THEN '' ELSE {kafka_drop_expired}(relation) END AS dropped \
         FROM to_regclass($1) relation";
 
+    /// ($1 maximum bytes to copy, $2 whether the disk is almost full) → relations: the tables to copy next, or NULL. Also requests the
+    /// deletion of the expired rows that no drop or copy will remove.
+    next_rewrite: "SELECT coalesce(nullif((ARRAY(SELECT {kafka_release_pinned_rows}(now(), $1, $2)))[1:1], '{}'), \
+        CASE WHEN NOT $2 THEN {kafka_mergeable_tables}(now(), $1) END)::oid[]::text AS relations";
+
+    /// → has_requests: `delete_expired` has new work.
+    deletion_requests: "SELECT EXISTS (SELECT FROM {kafka_partition} WHERE asked_before_seq IS NOT NULL) AS has_requests";
+
+    /// ($1 relations).
+    copy_tables: "SELECT {kafka_copy_tables}($1::text::oid[]::regclass[])";
+
+    /// → name of the new table; empty if the copy must wait; null if there is none.
+    attach_copy: "SELECT {kafka_attach_copy}() AS name";
+
     /// ($1 maximum bytes to copy, $2 whether the disk is almost full) → relation, estimated_rows. Appends open the time
     /// partitions of the last two hours (storage.md D15). Rows that VACUUM could not remove would be copied too.
     shrink_candidates: "SELECT c.relation::text, c.estimated_rows FROM {kafka_shrink_candidates}( \
@@ -85,7 +99,7 @@ statements! {
     /// Needs `pg_temp.free_bytes`.
     reusable_space: "SELECT coalesce(sum(free.bytes) FILTER (WHERE f.relation = c.oid), 0)::bigint AS table_bytes, \
           coalesce(sum(free.bytes) FILTER (WHERE f.relation <> c.oid), 0)::bigint AS toast_bytes \
-        FROM {kafka_time_partitions}() p JOIN pg_class c ON c.oid = p.relation, \
+        FROM {kafka_leaf_tables}() p JOIN pg_class c ON c.oid = p.relation, \
           unnest(ARRAY[c.oid, c.reltoastrelid]) f(relation), \
           LATERAL (SELECT pg_relation_size(f.relation) / 8192 AS pages) size, \
           generate_series(0, size.pages - 1, size.pages / 8192 + 1) page, \

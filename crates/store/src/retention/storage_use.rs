@@ -12,12 +12,12 @@ statements! {
 
     /// ($1 table prefix) → total_bytes, staged_bytes, dead_rows. The tables of an installation with a longer prefix do not match.
     storage_use: "SELECT coalesce(sum(pg_total_relation_size(t.oid)), 0)::bigint AS total_bytes, \
-          {kafka_staged_bytes}() AS staged_bytes, (SELECT coalesce(sum(pg_stat_get_dead_tuples(inhrelid)), 0)::bigint \
-            FROM pg_inherits WHERE inhparent = '{message}'::regclass) AS dead_rows \
+          {kafka_staged_bytes}() AS staged_bytes, (SELECT coalesce(sum(pg_stat_get_dead_tuples(table_id)), 0)::bigint \
+            FROM {kafka_message_tables}()) AS dead_rows \
         FROM (SELECT c.oid FROM pg_class c JOIN pg_class m ON m.relnamespace = c.relnamespace \
                WHERE m.oid = '{message}'::regclass AND c.relkind = 'r' \
                  AND c.relname ~ ('^' || $1 || '_(kafka_.*|topic|content_type|consumer_offset|consumer_registration|message_group_lease)$') \
-              UNION SELECT inhrelid FROM pg_inherits WHERE inhparent = '{message}'::regclass) t";
+              UNION SELECT table_id FROM {kafka_message_tables}()) t";
 
     estimate_reusable_space: include_str!("estimate_reusable_space.sql");
 
@@ -68,14 +68,8 @@ impl Retention {
             return Ok(Vec::new());
         }
         let tables = self.db.tables();
-        let names = [
-            &tables.message,
-            &tables.kafka_outbox,
-            &tables.kafka_outbox_commit,
-            &tables.kafka_job,
-            &tables.kafka_change,
-            &tables.kafka_resync_key,
-        ];
+        let names =
+            [&tables.message, &tables.kafka_outbox, &tables.kafka_job, &tables.kafka_change, &tables.kafka_resync_key];
         let names = names.map(String::as_str).join(", ");
         let mut connection = self.db.connect_alone().await?;
         self.db.set_session_timeouts(&mut connection, Duration::ZERO, self.db.config().postgres.lock_timeout).await?;

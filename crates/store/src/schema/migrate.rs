@@ -283,6 +283,21 @@ async fn apply(
     deferred::create_on_message(connection, tables, limits).await
 }
 
+/// Whether a versioned step changes a table that a view has replaced. It runs again only if its history row was lost.
+async fn is_obsolete(
+    connection: &mut PgConnection,
+    tables: &Tables,
+    script: &Script,
+    sql: &str,
+) -> Result<bool, StoreError> {
+    if script.is_repeatable() || !sql.contains(&tables.kafka_outbox_commit) {
+        return Ok(false);
+    }
+    let is_view =
+        sqlx::query_scalar("SELECT EXISTS (SELECT FROM pg_class WHERE oid = to_regclass($1) AND relkind = 'v')");
+    Ok(is_view.bind(&tables.kafka_outbox_commit).fetch_one(connection).await?)
+}
+
 /// Each step in a transaction of its own, the ledger's row with the last.
 async fn run(
     connection: &mut PgConnection,
@@ -297,9 +312,11 @@ async fn run(
     for (number, step) in steps.into_iter().enumerate() {
         let in_step = |error: StoreError| error.in_context(&format!("migration {}, {}", script.name, step.title));
         lock.check().await.map_err(in_step)?;
+        let is_obsolete = is_obsolete(connection, tables, script, &step.sql).await.map_err(in_step)?;
         let grants = grant_new_functions(connection, &step.sql).await.map_err(in_step)?;
         let revokes = credential_access::revoke_defaults(connection, tables, &config.trusted_database_roles, &step.sql);
-        let mut sql = format!("{}{grants}{}", step.sql, revokes.await.map_err(in_step)?);
+        let mut sql =
+            format!("{}{grants}{}", if is_obsolete { "" } else { &step.sql }, revokes.await.map_err(in_step)?);
         if number == last {
             sql.push_str(&format!(
                 "\n; INSERT INTO {} (script, checksum) VALUES ('{}', '{}') ON CONFLICT (script) \

@@ -91,6 +91,22 @@ impl Schema {
         ensured.postponed.map_or(Ok(()), |reason| Err(StoreError::Contended(reason)))
     }
 
+    /// Divides the time partitions that have not ended by the current retention classes. With `if_current`, the later ones
+    /// are divided only if the current one is.
+    ///
+    /// # Errors
+    /// If a statement fails. A time partition that is locked waits for the next call.
+    pub async fn divide_time_partitions(&self, mut if_current: bool) -> Result<(), StoreError> {
+        let statement = format!("SELECT {}($1)", self.db.tables().kafka_divide_time_partition);
+        let mut connection = self.db.acquire_for_coordination().await?;
+        for _ in 0..=self.db.config().postgres.time_partition_premake {
+            let query = sqlx::query_scalar(AssertSqlSafe(statement.as_str())).bind(std::mem::take(&mut if_current));
+            let Some(partition): Option<String> = query.fetch_one(&mut *connection).await? else { break };
+            tracing::debug!(%partition, "divided a time partition by retention class");
+        }
+        Ok(())
+    }
+
     pub(super) async fn ensure_time_partitions_on(
         &self,
         connection: &mut PgConnection,

@@ -8,7 +8,8 @@ SELECT named.name,
   FROM unnest($1::text[], $2::text[]) AS named(name, relation)
  CROSS JOIN LATERAL (SELECT to_regclass(named.relation)::oid AS oid
                       UNION ALL
-                     SELECT inhrelid FROM pg_inherits WHERE inhparent = to_regclass(named.relation)) part
+                     SELECT inhrelid FROM pg_inherits WHERE inhparent = ANY (to_regclass(named.relation)::oid
+                         || ARRAY(SELECT inhrelid FROM pg_inherits WHERE inhparent = to_regclass(named.relation)))) part
  WHERE part.oid IS NOT NULL
  GROUP BY named.name
  ORDER BY named.name

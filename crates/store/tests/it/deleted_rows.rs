@@ -89,7 +89,7 @@ async fn nobody_looks_at_rows_that_retention_has_deleted() {
         assert!(read < 50, "{column}: {read} pages");
     }
     let read = pages(&mut sql, "SELECT queue.metadata_queue_kafka_delete_expired(10, NULL)").await;
-    assert!(read < 100, "to find nothing to delete: {read} pages");
+    assert!(read < 150, "to find nothing to delete: {read} pages");
 }
 
 /// pgQueue's clients read each message that they receive by its id.

@@ -9,13 +9,13 @@ use crate::{migrate::migrate, run, texts};
 /// DataHub may own `apply_retention`. The short names are tested in public_api.rs.
 const FUNCTIONS: &str = "pg_proc WHERE pronamespace = 'queue'::regnamespace AND proname <> 'metadata_queue_apply_retention' \
     AND prosrc NOT LIKE '/* short name %'";
-const OWN_TABLES: &str = "SELECT oid FROM pg_class WHERE relkind = 'r' AND relname LIKE 'metadata_queue_kafka%' \
-    AND relname <> 'metadata_queue_kafka_migration'";
+const OWN_TABLES: &str = "SELECT oid FROM pg_class WHERE relkind IN ('r', 'p') AND NOT relispartition \
+    AND relname LIKE 'metadata_queue_kafka%' AND relname <> 'metadata_queue_kafka_migration'";
 
 async fn definitions(sql: &mut PgConnection) -> Vec<String> {
     let query = format!(
         "SELECT concat(pg_get_functiondef(oid), has_function_privilege('public', oid, 'EXECUTE')) FROM {FUNCTIONS} \
-         UNION SELECT concat(pg_get_triggerdef(oid), tgenabled) FROM pg_trigger WHERE NOT tgisinternal \
+         UNION SELECT concat(pg_get_triggerdef(oid), tgenabled) FROM pg_trigger WHERE NOT tgisinternal AND tgname !~ 'ignore_row' \
          UNION SELECT concat(tgname, tgenabled) FROM pg_trigger WHERE tgisinternal \
          UNION SELECT definition FROM pg_views WHERE schemaname = 'queue' \
          UNION SELECT indexdef FROM pg_indexes WHERE schemaname = 'queue' ORDER BY 1"
@@ -81,9 +81,14 @@ async fn every_lost_table_column_and_key_is_reported() {
     };
     let one = |statement: &str| format!("SELECT $${}$$", statement.replace('@', "queue.metadata_queue_"));
     for (query, words) in [
-        (format!("SELECT format('DROP TABLE %s CASCADE', oid::regclass) FROM ({OWN_TABLES}) t"), "is missing; restore"),
+        (
+            format!(
+                "SELECT format('DROP TABLE IF EXISTS %s CASCADE', oid::regclass) FROM ({OWN_TABLES} OR relname ~ 'order_[01]$') t"
+            ),
+            "is missing; restore",
+        ),
         (one("DROP SEQUENCE @kafka_producer_id_seq"), "sequence"),
-        (alter("DROP COLUMN %I CASCADE", "true"), "is missing; restore its definition"),
+        (alter("DROP COLUMN %I CASCADE", "attname <> 'slot'"), "is missing; restore its definition"),
         (one("ALTER TABLE @message DROP COLUMN kafka_deliver_at CASCADE"), "column kafka_deliver_at"),
         (alter("ALTER %I DROP DEFAULT", "atthasdef"), "has no default"),
         (

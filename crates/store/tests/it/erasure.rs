@@ -201,13 +201,16 @@ async fn rows_stop_waiting_for_their_time_partition_when_it_is_kept_or_a_client_
         let database = TestDatabase::new().await;
         let mut sql = waiting_rows(&database).await;
         if is_kept {
-            topic(&database, "unlimited", 1, &[], "retention_max_age_seconds = 0").await;
+            let unlimited = topic(&database, "unlimited", 1, &[], "retention_max_age_seconds = 0").await;
+            write(&mut sql, &unlimited, 0, 1..=1, -1_000).await;
+            run(&mut sql, &format!("UPDATE queue.yesterday SET payload = '' WHERE topic_id = {}", unlimited.id)).await;
         } else {
             let key = store::PartitionKey::new(1, 0);
             database.store().delete_records(&BTreeMap::from([(key, Offset::new(20))])).await.unwrap();
         }
-        run(&mut sql, "SELECT queue.metadata_queue_apply_retention()").await;
-        assert_eq!(number(&mut sql, WITH_CONTENT).await, 0, "{is_kept}");
+        run(&mut sql, "SELECT queue.metadata_queue_kafka_apply_retention(now() + '11 days')").await;
+        let with_content = "SELECT count(*) FROM queue.metadata_queue_message WHERE payload <> ''";
+        assert_eq!(number(&mut sql, with_content).await, 0, "{is_kept}");
     }
 }
 

@@ -89,8 +89,8 @@ async fn retention_deletes_only_expired_rows_from_subpartitions() {
     let unlimited = topic(&database, "unlimited", 1, &[], "retention_max_age_seconds = 0").await;
     let create = format!(
         "CREATE TABLE queue.old PARTITION OF queue.metadata_queue_message \
-           FOR VALUES FROM (now() - interval '20 days') TO (now() - interval '5 days') PARTITION BY LIST (topic_id); \
-         CREATE TABLE queue.expires PARTITION OF queue.old FOR VALUES IN ({}); \
+           FOR VALUES FROM (now() - interval '20 days') TO (now() - interval '5 days') PARTITION BY RANGE (topic_id); \
+         CREATE TABLE queue.expires PARTITION OF queue.old FOR VALUES FROM (0) TO ({} + 1); \
          CREATE TABLE queue.unlimited PARTITION OF queue.old DEFAULT",
         expires.id
     );

@@ -127,7 +127,7 @@ async fn records_sent_while_the_trigger_is_disabled_are_appended() {
     let database = TestDatabase::new().await;
     let log = Log::create(&database, 1).await;
     let mut sql = database.connection().await;
-    run(&mut sql, "ALTER TABLE queue.metadata_queue_kafka_outbox_commit DISABLE TRIGGER USER").await;
+    run(&mut sql, "ALTER TABLE queue.metadata_queue_kafka_outbox DISABLE TRIGGER USER").await;
     send(&mut sql, 0, "first").await;
     send(&mut sql, 0, "second").await;
     empty(&log).await;
@@ -141,7 +141,7 @@ async fn a_data_only_restore_keeps_the_order_of_waiting_records() {
     let mut sql = database.connection().await;
     send(&mut sql, 0, "first").await;
     send(&mut sql, 0, "second").await;
-    let table = "queue.metadata_queue_kafka_outbox_commit";
+    let table = "queue.metadata_queue_kafka_outbox_order";
     run(&mut sql, &format!("CREATE TABLE dump AS TABLE {table}; TRUNCATE {table}")).await;
     run(&mut sql, &format!("INSERT INTO {table} SELECT * FROM dump ORDER BY transaction_id DESC")).await;
     empty(&log).await;
@@ -157,7 +157,7 @@ async fn restored_records_are_not_merged_with_a_new_transaction_of_the_same_id()
     let last_id = number(&mut sql, CURRENT_ID).await;
     send(&mut sql, 0, "first").await;
     send(&mut sql, 0, "second").await;
-    for table in ["outbox", "outbox_commit"] {
+    for table in ["outbox", "outbox_order"] {
         let shift = "transaction_id = (transaction_id::text::bigint + 100)::text::xid8";
         run(&mut sql, &format!("UPDATE queue.metadata_queue_kafka_{table} SET {shift}")).await;
     }

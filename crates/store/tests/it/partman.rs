@@ -89,7 +89,8 @@ async fn where_pg_partman_is_registered_a_warning_names_the_topics_that_outlive_
     let (problem, remedy) = warnings[0].split_once(". Run ").unwrap();
     assert!(problem.ends_with(": compacted, forever, long"), "{problem}");
     run(&mut sql, remedy).await;
-    assert!(database.store().retention.warnings().await.unwrap().is_empty());
+    let [remaining] = database.store().retention.warnings().await.unwrap().try_into().unwrap();
+    assert!(remaining.contains("one by one, which writes more WAL: long, short."), "{remaining}");
 }
 
 /// pg_partman 5.1 applies the name of the parent's identity index to each new partition, which fails.

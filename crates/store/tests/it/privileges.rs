@@ -7,7 +7,7 @@ use testkit::TestDatabase;
 use crate::{migrate::migrate, number, records::Log, run, texts};
 
 const FUNCTIONS: &str = "pg_proc WHERE pronamespace = 'queue'::regnamespace";
-const TRIGGERS: &str = "pg_trigger WHERE NOT tgisinternal AND tgparentid = 0";
+const TRIGGERS: &str = "pg_trigger WHERE NOT tgisinternal AND tgparentid = 0 AND tgname !~ 'ignore_row'";
 
 async fn create_role(sql: &mut PgConnection) -> String {
     let role = format!("role_{}", uuid::Uuid::new_v4().simple());

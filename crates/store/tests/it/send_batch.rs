@@ -111,9 +111,11 @@ async fn an_append_reads_only_its_own_records_whatever_the_statistics() {
     for statement in [
         "ALTER TABLE queue.metadata_queue_kafka_outbox SET (autovacuum_enabled = off)",
         "SELECT queue.metadata_queue_send('log', 'k', 'v')",
-        "VACUUM ANALYZE queue.metadata_queue_kafka_outbox, queue.metadata_queue_kafka_outbox_commit",
+        "VACUUM ANALYZE queue.metadata_queue_kafka_outbox, queue.metadata_queue_kafka_outbox_order",
         append,
         &format!("{SEND_BATCH}('log', NULL, array_fill('v'::bytea, '{{5000}}'))"),
+        // This call reads each new record once, for its place in the order.
+        append,
         "BEGIN",
     ] {
         run(&mut sql, statement).await;

@@ -7,6 +7,7 @@ mod bounded_work;
 mod consume;
 mod dead_letters;
 mod decoding;
+mod enqueue_many;
 mod fast_path;
 mod handover;
 mod isolation;
@@ -15,6 +16,7 @@ mod key_order;
 mod limits;
 mod model;
 mod offset_changes;
+mod old_snapshot;
 mod priorities;
 mod privileges;
 mod retention;
@@ -58,6 +60,14 @@ impl Session {
         session
     }
 
+    /// Holds a snapshot that is old enough for the queues to raise their floors.
+    pub async fn with_old_snapshot(database: &TestDatabase) -> Self {
+        let (mut holder, mut other) = (Self::new(database).await, Self::new(database).await);
+        holder.run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT").await;
+        other.run("DO $$BEGIN FOR i IN 1 .. 600 LOOP PERFORM pg_current_xact_id(); ROLLBACK; END LOOP; END$$").await;
+        holder
+    }
+
     /// Creates the topic and sends it that many records.
     async fn with_backlog(database: &TestDatabase, partitions: i32, records: i32) -> Self {
         let mut session = Self::new(database).await;
@@ -74,7 +84,7 @@ impl Session {
         self.drain_outbox().await;
     }
 
-    async fn drain_outbox(&mut self) {
+    pub async fn drain_outbox(&mut self) {
         while self.text("SELECT count(*) FROM q_kafka_empty_outbox(50000)").await != "0" {}
     }
 

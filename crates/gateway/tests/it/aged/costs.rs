@@ -14,6 +14,8 @@ const SLACK_BUFFERS: f64 = 4.0;
 pub(super) enum Growth {
     Backlog,
     History,
+    /// Deleted rows that an old snapshot keeps.
+    DeadRows,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -89,7 +91,9 @@ impl Costs {
 }
 
 fn is_checked(name: &str, growth: Growth) -> bool {
-    if lists("grows with the history", name) {
+    if growth == Growth::DeadRows {
+        return !lists("not on a request path", name) && !lists("grows under an old snapshot", name);
+    } else if lists("grows with the history", name) {
         return growth == Growth::Backlog;
     }
     !lists("not on a request path", name)

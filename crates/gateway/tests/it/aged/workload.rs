@@ -76,6 +76,15 @@ impl Workload {
         self.share_group(gateway, &topic("jobs")).await;
     }
 
+    /// Leaves deleted rows in every table that jobs, offset commits and leases write.
+    pub(super) async fn churn(&mut self, rounds: i64) {
+        let script = include_str!("churn.sql").replace('@', "queue.metadata_queue_");
+        run(&mut self.sql, &script.replace(":rounds", &rounds.to_string())).await;
+        for round in 0..rounds {
+            self.client.call(9, commit("aged-workers", "aged-jobs", 1_000 + round % 2)).await;
+        }
+    }
+
     /// A share group that starts ten records before the end of the topic.
     async fn share_group(&mut self, gateway: &TestGateway, topic: &str) {
         let (key, store) = (self.first_partition(topic).await, gateway.database().store());

@@ -15,6 +15,20 @@ const IS_KAFKAS: &str = "CASE WHEN o.kafka_offset < 0 THEN 0 ELSE o.kafka_offset
 /// keeps consumers that commit the same offset every few seconds from making dead rows (B054).
 const UNCHANGED_FOR: &str = "interval '5 minutes'";
 
+/// Fragment: the assignments that store the commit `excluded`.
+const SET_OFFSET: &str = "offset_value = excluded.offset_value, kafka_offset = excluded.kafka_offset, \
+    kafka_leader_epoch = excluded.kafka_leader_epoch, kafka_metadata = excluded.kafka_metadata, \
+    kafka_committed_at = excluded.kafka_committed_at, kafka_expire_at = excluded.kafka_expire_at";
+
+/// Fragment: that commit must be written over the row `o`. Beside a transaction's pending offset, its time decides which
+/// of the two counts.
+const IS_CHANGED: &str = "(o.offset_value, o.kafka_offset, o.kafka_leader_epoch, o.kafka_metadata, o.kafka_expire_at) \
+      IS DISTINCT FROM (excluded.offset_value, excluded.kafka_offset, excluded.kafka_leader_epoch, excluded.kafka_metadata, \
+        excluded.kafka_expire_at) \
+    OR o.kafka_committed_at < now() - {unchanged_for} \
+    OR EXISTS (SELECT FROM {kafka_transaction_offset} w WHERE w.consumer_group = o.consumer_group \
+      AND w.topic_id = o.topic_id AND w.partition_id = o.partition_id)";
+
 /// Fragment for a statement with the group as $1: has it leases that workers have acknowledged? The order
 /// makes that one index look-up, where statistics might suggest a scan of the table.
 const ANY_ACKED: &str = "acked AS MATERIALIZED (SELECT (SELECT true FROM {message_group_lease} \
@@ -39,7 +53,7 @@ statements! {
     /// Of committed offsets.
     pub(in crate::groups) struct OffsetStatements where is_kafkas = IS_KAFKAS, unchanged_for = UNCHANGED_FOR,
         has_records = HAS_RECORDS, first_record_at = FIRST_RECORD_AT, in_row_bounds = IN_ROW_BOUNDS,
-        any_acked = ANY_ACKED, remove_acked = REMOVE_ACKED, acked_owner = ACKED,
+        set_offset = SET_OFFSET, is_changed = IS_CHANGED, any_acked = ANY_ACKED, remove_acked = REMOVE_ACKED, acked_owner = ACKED,
         asked_offsets = include_str!("asked_offsets.sql"), store_offsets = include_str!("store_offsets.sql");
 
     /// ($1 group, $2 topic ids, $3 partition ids, $4 offsets, $5 leader epochs, $6 metadata, $7 seconds

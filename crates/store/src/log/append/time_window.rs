@@ -10,7 +10,6 @@ use std::{
 
 use crate::{
     database::{Statement, Tables, named, prepared},
-    locator::{BACKDATE_VERSION, MESSAGE_TABLES},
     offset::Seq,
     partition::PARTITION_KEY,
 };
@@ -19,17 +18,18 @@ const HOUR_MS: i64 = 60 * 60 * 1000;
 /// The ten minutes of the trigger in migration V028, and five for clock adjustments.
 const MARGIN_MS: i64 = 15 * 60 * 1000;
 
-/// Like `kafka_log_end`. `is_found` is false unless the result is certain to be that of the whole table.
-const RECENT_END: &str = "SELECT greatest(noted.next_seq, last.seq + 1, 1) AS next_seq, \
-      coalesce(noted.log_start_seq, 1) AS log_start_seq, coalesce(last.max_timestamp, -1) AS max_timestamp, \
-      last.seq IS NOT NULL AND now() BETWEEN {earliest} AND {latest} AS is_found \
-    FROM (VALUES (true)) always \
-    LEFT JOIN {kafka_partition} noted ON noted.topic_id = k.topic_id AND noted.partition_id = k.partition_id \
-    LEFT JOIN LATERAL (SELECT m.enqueue_seq AS seq, coalesce(m.kafka_max_timestamp, m.kafka_timestamp, \
-          floor(extract(epoch FROM m.enqueued_at) * 1000)::bigint) AS max_timestamp \
-        FROM {message} m WHERE m.topic_id = k.topic_id AND m.partition_id = k.partition_id \
-          AND m.enqueue_seq >= k.checked_seq - 1 AND m.enqueued_at >= {start} AND m.enqueued_at < {end} \
-        ORDER BY m.enqueue_seq DESC LIMIT 1) last ON true";
+/// Fragment: changes when a row may have escaped the backdate counter. A statement that does not read all time
+/// partitions must name them in `listed_tables`; any other passes NULL.
+const BACKDATE_VERSION: &str = "{kafka_backdate_version}('{kafka_backdate_seq}', {listed_tables})";
+
+/// Fragment: in the first row only, the elements for an array of `listed_tables`.
+const MESSAGE_TABLES: &str = "CASE WHEN row_number() OVER () = 1 THEN \
+    (SELECT string_agg(format('%L::regclass', table_id), ', ' ORDER BY table_id) FROM {kafka_message_tables}()) END";
+
+/// `is_found` is false unless the result is certain to be that of the whole table.
+const RECENT_END: &str = "SELECT next_seq, noted_start_seq AS log_start_seq, max_timestamp, \
+      (last_seq >= k.checked_seq - 1 AND now() BETWEEN {earliest} AND {latest}) IS TRUE AS is_found \
+    FROM {kafka_log_tail}(k.topic_id, k.partition_id, {start}, {end})";
 
 const ANY_END: &str = "SELECT next_seq, noted_start_seq AS log_start_seq, max_timestamp, true AS is_found \
     FROM {kafka_log_end}(k.topic_id, k.partition_id)";

@@ -184,7 +184,7 @@ impl Log {
     ) -> Result<RangeRead, StoreError> {
         let Place { partition, offset, isolation } = place;
         let new_range = || RangeBuilder::new(self.cluster.leader_epoch(), limit).for_reader(isolation);
-        let hints = self.locator.hints(connection, partition).await?;
+        let hints = self.locator.layout(connection, partition).await?;
         let (mut range, mut from) = (new_range(), offset);
         let mut row_bytes = self.state.waiters.row_bytes(partition);
         let (mut one_by_one, mut sparseness) = (MAX_ONE_BY_ONE, 1_usize);

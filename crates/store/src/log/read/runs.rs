@@ -89,14 +89,14 @@ impl Log {
             let (statements, bounds) = scope.statements(self);
             bind_runs(statements.read_runs(), partition, runs).bind_bounds(bounds)
         };
-        let hints = self.locator.hints(connection, partition).await?;
+        let hints = self.locator.layout(connection, partition).await?;
         if let Some(scope) = self.hinted_scope(&hints, seqs.start) {
             let (records, found) = self.pack(connection, statement(scope), runs, isolation).await?;
             if found == runs.iter().map(|run| run.end.get() - run.start.get()).sum::<i64>() {
                 return Ok(records);
             }
         }
-        let scope = Scope::Bounded(self.locator.layout(connection, partition).await?.bounds_with_retained(&seqs));
+        let scope = Scope::Bounded(self.locator.layout(connection, partition).await?.bounds(&seqs));
         Ok(self.pack(connection, statement(scope), runs, isolation).await?.0)
     }
 
@@ -110,7 +110,7 @@ impl Log {
     ) -> Result<Bytes, StoreError> {
         let statements = &self.state.read_statements;
         let bounds = match seqs_of(runs) {
-            Some(seqs) => self.locator.layout(connection, partition).await?.bounds_with_retained(&seqs),
+            Some(seqs) => self.locator.layout(connection, partition).await?.bounds(&seqs),
             None => TimeBounds::ANY,
         };
         // One snapshot, because rows may be merged into a batch row between the statements.

@@ -131,7 +131,7 @@ impl Log {
     /// The first row that ends at or after `seq`.
     async fn probe(&self, partition: PartitionKey, seq: Seq) -> Result<Option<Dated>, StoreError> {
         let mut connection = self.db.acquire_for_reads().await?;
-        let hints = self.locator.hints(&mut connection, partition).await?;
+        let hints = self.locator.layout(&mut connection, partition).await?;
         if let Some(scope) = self.hinted_scope(&hints, seq) {
             let found = self.first_row(&mut connection, &scope, partition, seq..Seq::MAX, i64::MIN).await?;
             if found.is_some_and(|row| row.first_seq <= seq) {

@@ -109,6 +109,7 @@ impl Declared {
             }
             ["CREATE", "TABLE" | "SEQUENCE", name, ..] => self.tables.push(name.to_owned()),
             ["CREATE", "VIEW", name, ..] => {
+                self.tables.retain(|table| table != name);
                 self.views.push(View { name: name.to_owned(), definition: statement.to_owned() });
             }
             _ => {}

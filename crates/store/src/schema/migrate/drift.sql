@@ -23,7 +23,7 @@ WITH declared AS MATERIALIZED (
       JOIN pg_class c ON c.oid = to_regclass(d.name)
 ), written AS (
     SELECT to_regclass(d.relation)::oid AS oid FROM jsonb_to_recordset($1::jsonb->'columns') AS d(relation text)
-    UNION SELECT inhrelid FROM pg_inherits WHERE inhparent = to_regclass($2)
+    UNION SELECT inhrelid FROM pg_inherits WHERE inhparent = ANY (to_regclass($2)::oid || ARRAY(SELECT inhrelid FROM pg_inherits WHERE inhparent = to_regclass($2)))
 )
 -- The body may call another function that is still missing.
 SELECT format('function %s %s', d.signature, CASE WHEN p.oid IS NULL THEN 'is missing' ELSE 'has a different definition' END) AS description,
@@ -88,7 +88,8 @@ UNION
 -- pg_restore --disable-triggers leaves the copies on the time partitions in this state.
 SELECT format('trigger %s is not always enabled on %s time partitions, so every append searches all of them', t.name, count(*)),
        false, string_agg(format('ALTER TABLE %s.%I ENABLE ALWAYS TRIGGER %I', c.relnamespace::regnamespace, c.relname, t.name), '; ' ORDER BY c.oid)
-  FROM triggers t JOIN pg_trigger copy ON copy.tgparentid = t.oid JOIN pg_class c ON c.oid = copy.tgrelid
+  FROM triggers t JOIN pg_trigger copy ON copy.tgparentid = ANY (t.oid || ARRAY(SELECT oid FROM pg_trigger WHERE tgparentid = t.oid))
+  JOIN pg_class c ON c.oid = copy.tgrelid
  WHERE t.tgenabled = 'A' AND copy.tgenabled <> 'A' AND t.name LIKE '%kafka_backdate'
  GROUP BY t.name
 UNION

@@ -53,6 +53,8 @@ impl Layout {
     /// `words` are those of `statement` without `IF NOT EXISTS` and the like.
     pub(super) fn apply(&mut self, statement: &str, words: &[&str]) {
         match words {
+            ["CREATE", "TABLE", _, "PARTITION", "OF", ..] => {}
+            ["CREATE", "VIEW", relation, ..] => self.remove(relation),
             ["CREATE", "TABLE", relation, ..] => {
                 for element in split_list(parenthesized(statement)) {
                     self.add_element(relation, element);
@@ -75,6 +77,13 @@ impl Layout {
             ["DROP", "INDEX", name] => self.indexes.retain(|index| !name.ends_with(&format!(".{}", index.name))),
             _ => {}
         }
+    }
+
+    /// Forgets a table that a view has replaced.
+    fn remove(&mut self, relation: &str) {
+        self.columns.retain(|column| column.relation != relation);
+        self.keys.retain(|key| key.relation != relation);
+        self.indexes.retain(|index| index.relation != relation);
     }
 
     /// Keeps only the parts of pgQueue's tables that the gateway needs, whichever program created them.

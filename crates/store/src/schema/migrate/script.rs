@@ -60,7 +60,7 @@ static PGQUEUE_DATAHUB: Script = script!("V001__pgqueue.datahub.sql");
 pub(super) static FIRST: [&Script; 2] = [&PGQUEUE_LEAN, &PGQUEUE_DATAHUB];
 
 /// Applied once each, in this order, after the pgQueue tables are there.
-pub(super) static VERSIONED: [Script; 39] = [
+pub(super) static VERSIONED: [Script; 40] = [
     script!("V002__gateway.sql"),
     script!("V003__groups.sql"),
     script!("V004__kafka_partition_lease.sql"),
@@ -100,16 +100,16 @@ pub(super) static VERSIONED: [Script; 39] = [
     script!("V038__maintenance_state.sql"),
     script!("V039__capture_safety.sql"),
     script!("V040__resync.sql"),
+    script!("V041__cursors.sql"),
 ];
 
 /// Applied after those, again whenever their text changes.
-pub(super) static REPEATABLE: [Script; 77] = [
+pub(super) static REPEATABLE: [Script; 82] = [
     script!("log", "R__functions.sql"),
     script!("log", "R__kafka_segments.sql"),
     script!("log", "R__kafka_transactions.sql"),
     script!("log", "R__kafka_ddl_guard.sql"),
     script!("log", "R__kafka_identify_rows.sql"),
-    script!("log", "R__kafka_add_time_partition.sql"),
     script!("log", "R__kafka_log_end.sql"),
     script!("log", "R__kafka_new_producer_id.sql"),
     script!("log", "R__kafka_lock_partitions.sql"),
@@ -118,6 +118,8 @@ pub(super) static REPEATABLE: [Script; 77] = [
     script!("topics", "R__kafka_topic_defaults.sql"),
     script!("log", "R__kafka_time_ranges.sql"),
     script!("log", "R__kafka_partman.sql"),
+    script!("log", "R__kafka_add_time_partition.sql"),
+    script!("log", "R__queue_layout.sql"),
     script!("recovery", "R__kafka_sequences.sql"),
     script!("recovery", "R__kafka_recovery.sql"),
     script!("log", "R__offsets_topic.sql"),
@@ -126,16 +128,18 @@ pub(super) static REPEATABLE: [Script; 77] = [
     script!("log", "R__decoding.sql"),
     script!("api", "R__records.sql"),
     script!("security", "R__role_restrictions.sql"),
+    script!("outbox", "R__outbox_order.sql"),
+    script!("outbox", "R__outbox.sql"),
     script!("outbox", "R__send_arguments.sql"),
     script!("outbox", "R__storage_limit.sql"),
+    script!("outbox", "R__stage.sql"),
     script!("api", "R__send.sql"),
-    script!("outbox", "R__outbox.sql"),
     script!("topics", "R__topic_config_rules.sql"),
     script!("topics", "R__group_config_rules.sql"),
     script!("topics", "R__topic_configs.sql"),
     script!("api", "R__create_topic.sql"),
+    script!("queue", "R__queue_floors.sql"),
     script!("queue", "R__queue_counts.sql"),
-    script!("queue", "R__queue_layout.sql"),
     script!("queue", "R__queue_records.sql"),
     script!("queue", "R__queue_state.sql"),
     script!("queue", "R__queue_scan.sql"),
@@ -159,6 +163,8 @@ pub(super) static REPEATABLE: [Script; 77] = [
     script!("retention", "R__kafka_retention_queues.sql"),
     script!("retention", "R__kafka_retention_erasure.sql"),
     script!("retention", "R__kafka_retention_space.sql"),
+    script!("retention", "R__kafka_drop_tables.sql"),
+    script!("retention", "R__kafka_rewrite_tables.sql"),
     script!("retention", "R__kafka_retention.sql"),
     script!("api", "R__queue_workers.sql"),
     script!("api", "R__queue_consume.sql"),
@@ -184,7 +190,7 @@ pub(super) static REPEATABLE: [Script; 77] = [
 ];
 
 /// Of the texts of [`REPEATABLE`], raised with each change, by which gateways of two versions at one database know whose are newer.
-const REVISION: u32 = 21;
+const REVISION: u32 = 22;
 
 /// What the ledger calls a revision. Like that of a numbered script, a name that a gateway does not know is of a newer one.
 const REVISION_NAME: &str = "V_functions_";

@@ -158,7 +158,7 @@ impl Model {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_queue_agrees_with_a_model() {
-    for seed in 0..4 {
+    for seed in 0..6 {
         println!("seed {seed}");
         let database = TestDatabase::new().await;
         let (log, session) = (Log::create(&database, 2).await, Session::new(&database).await);
@@ -169,7 +169,11 @@ async fn the_queue_agrees_with_a_model() {
             database.add_past_days(1).await;
             model.session.refresh_layouts().await;
         }
+        let old_snapshot = if seed >= 4 { Some(Session::with_old_snapshot(&database).await) } else { None };
         for step in 0..300 {
+            if old_snapshot.is_some() {
+                model.session.run("SELECT q_kafka_queue_sweep(id) FROM q_kafka_queue WHERE partition_id >= 0").await;
+            }
             let limit = model.random.random_range(1..15);
             match model.random.random_range(0..40) {
                 0..=7 => model.append(seed % 2 == 1 && step > 50).await,
@@ -184,5 +188,8 @@ async fn the_queue_agrees_with_a_model() {
             }
         }
         assert!(model.count(State::Accepted) > 50 && model.count(State::Dead) > 5);
+        if old_snapshot.is_some() {
+            assert_eq!(model.session.text("SELECT count(*) FROM q_kafka_queue_floor WHERE first_seq > 1").await, "2");
+        }
     }
 }

@@ -1,4 +1,5 @@
-//! Where a capture continues to read its staged changes (connectors.md section 3).
+//! Where a scan continues in a table whose rows are deleted once they are read: the staged changes of a capture by ID
+//! (connectors.md section 3), or the scheduled jobs by run time.
 
 use std::collections::BTreeMap;
 
@@ -9,25 +10,25 @@ const MAX_OPEN_TRANSACTIONS: i64 = 100_000;
 #[derive(Debug, Clone)]
 pub struct ChangeCursor {
     /// Changes up to this ID were read, unless their transaction is in `open`.
-    pub(super) after_id: i64,
+    pub(crate) after_id: i64,
     /// The transactions that may have such changes, each with an ID below all of its changes.
-    pub(super) open: BTreeMap<i64, i64>,
+    pub(crate) open: BTreeMap<i64, i64>,
     /// The same ID for every transaction that has started since.
     later_after_id: i64,
 }
 
 /// The state of the database during one read.
 #[derive(Debug, Clone, Default)]
-pub(super) struct ReadState {
+pub(crate) struct ReadState {
     /// The first transaction that had not started according to the snapshot.
     xmax: i64,
     in_progress: Vec<i64>,
-    pub(super) last_drawn: i64,
+    pub(crate) last_drawn: i64,
 }
 
 impl ReadState {
     /// `snapshot` is the text of a `pg_snapshot`.
-    pub(super) fn new(snapshot: &str, last_drawn: i64) -> Option<Self> {
+    pub(crate) fn new(snapshot: &str, last_drawn: i64) -> Option<Self> {
         let (xmax, in_progress) = snapshot.split_once(':')?.1.split_once(':')?;
         let in_progress = in_progress.split_terminator(',').map(|id| id.parse().ok()).collect::<Option<_>>()?;
         Some(Self { xmax: xmax.parse().ok()?, in_progress, last_drawn })
@@ -43,7 +44,7 @@ impl Default for ChangeCursor {
 impl ChangeCursor {
     /// `cut_at` is the last ID of a read that reached its limit. `transaction_id` must have been assigned after the read:
     /// it is then higher than that of every transaction that had drawn an ID.
-    pub(super) fn advance(&mut self, read: &ReadState, cut_at: Option<i64>, transaction_id: i64) {
+    pub(crate) fn advance(&mut self, read: &ReadState, cut_at: Option<i64>, transaction_id: i64) {
         if transaction_id - read.xmax > MAX_OPEN_TRANSACTIONS {
             *self = Self::default();
             return;
@@ -55,7 +56,7 @@ impl ChangeCursor {
     }
 
     /// After a read that found nothing.
-    pub(super) fn remove_ended(&mut self, read: &ReadState) {
+    pub(crate) fn remove_ended(&mut self, read: &ReadState) {
         self.open.retain(|id, _| *id >= read.xmax || read.in_progress.contains(id));
     }
 }
