@@ -139,6 +139,7 @@ class Sizes:
     job_round_calls: int = 1_000
     scheduled_jobs: int = 1_000_000
     job_paced_per_s: int = 200
+    held_jobs_seconds: int = 900
     history_records: int = 200_000
     append_rounds: int = 24
     append_seconds: float = 0.5
@@ -170,7 +171,7 @@ QUICK = Sizes(
     job_round_calls=100, scheduled_jobs=20_000, history_records=20_000, append_rounds=2, replay_rows_records=50_000,
     replay_batches_records=200_000, sizing_batched_requests=100, sizing_single_requests=400, sizing_read_seconds=0.2,
     connector_rows=60_000, large_transaction_rows=50_000, snapshot_rows=100_000, steady_retention_seconds=5, steady_warm_up_seconds=25,
-    steady_seconds=30, steady_probe_seconds=1, neighbour_seconds=4)
+    held_jobs_seconds=20, steady_seconds=30, steady_probe_seconds=1, neighbour_seconds=4)
 
 #: `bench-smoke`: small enough for a debug build within a minute and a half.
 SMOKE = Sizes(wal_files=16, small_records=120_000, cold_records=150_000, producers=100, window_seconds=4)

@@ -72,7 +72,7 @@ class AgedQueueLoad(QueueLoad):
                             bench.postgres.number(database, f"SELECT count(*) FROM pg_partition_tree('{MESSAGE}') WHERE isleaf"))
 
     def warm_up(self, bench: "Bench", lanes: Iterable[Lane]) -> None:
-        """The gateway caches a topic's layout only after its first `receive` (queues.md section 8)."""
+        """A new topic has its layout after a few seconds (storage.md D15)."""
         warm_up(bench, lanes)
         wait_for_sql(bench, self.gateway.database, "the layouts of the topics", """NOT EXISTS (
             SELECT topic_id FROM queue.metadata_queue_kafka_queue EXCEPT SELECT topic_id FROM queue.metadata_queue_kafka_queue_layout)""")

@@ -66,6 +66,9 @@ SUMMARIES: dict[str, Callable[[Run, Sizes], Summary]] = {
     "queue-backlog": lambda run, _: (f"Relative rate with {BACKLOG_FACTOR} times the backlog", queue_ratios(run)),
     "queue-snapshot": lambda run, sizes: (
         f"Relative rate, excluding enqueuing, under a {sizes.held_seconds / 60:g}-minute-old snapshot", queue_ratios(run)),
+    "held-jobs": lambda run, sizes: (
+        f"Relative rate from enqueue to ack, one job per call, after {sizes.job_paced_per_s * sizes.held_jobs_seconds:,} jobs under a "
+        f"{sizes.held_jobs_seconds / 60:g}-minute-old snapshot", labeled({lane: cell(run, lane, "kept") for lane in ("gateway", "pgmq")})),
     "held-snapshot": lambda run, sizes: (
         f"Relative rate beside a {sizes.held_seconds / 60:g}-minute-old transaction", throughput_ratios(run, "held", "free")),
     "many-rows": lambda run, sizes: (

@@ -73,7 +73,7 @@ class SteadyServers:
                 client.delete_topics([f"bench-{number + 1}" for number in range(first, Server.made)])
             return
         self.postgres.sql("postgres", f"CREATE DATABASE {DATABASE} TEMPLATE {TEMPLATE}")
-        size = f"""SELECT sum(pg_total_relation_size(relation)) FROM {SCHEMA}.metadata_queue_kafka_time_partitions()
+        size = f"""SELECT sum(pg_total_relation_size(relation)) FROM {SCHEMA}.metadata_queue_kafka_leaf_tables()
                    WHERE upper_at > now() - interval '1 day'"""
         try:
             with Gateway(self.bench, DATABASE, "--log-retention-check-interval-ms", str(1000 * RETENTION_CHECK_SECONDS)) as gateway:

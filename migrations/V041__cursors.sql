@@ -25,7 +25,9 @@ CREATE TABLE IF NOT EXISTS __SCHEMA__.__PREFIX___kafka_outbox_order (
     is_requeued    boolean,
     is_prepared    boolean,
     precedes       xid8[],
-    PRIMARY KEY (transaction_id, "position", slot)
+    -- How often rotation has copied the row. A subscriber misses the TRUNCATE, so each copy needs a new key.
+    copies         int      NOT NULL DEFAULT 0,
+    PRIMARY KEY (transaction_id, "position", slot, copies)
 ) PARTITION BY LIST (slot);
 
 CREATE TABLE IF NOT EXISTS __SCHEMA__.__PREFIX___kafka_outbox_order_0 PARTITION OF __SCHEMA__.__PREFIX___kafka_outbox_order FOR VALUES IN (0);

@@ -1,6 +1,7 @@
 """The loads, in the order in which they run; one file each."""
 
-from . import (cold_read, connectors, delivery, end_to_end, growth, held_snapshot, idle, job_features, job_path, many_producers, many_rows,
+from . import (cold_read, connectors, delivery, end_to_end, growth, held_jobs, held_snapshot, idle, job_features, job_path, many_producers,
+               many_rows,
                neighbour, produce, replica_reads, round_trip, share_queue, sizing, sql_queue, startup, stressed_queue, sustained,
                time_partitions, transactions)
 
@@ -24,6 +25,7 @@ ALL = [
     growth.ManyPartitions(),
     growth.ManyGroups(),
     held_snapshot.HeldSnapshot(),
+    held_jobs.HeldJobs(),
     sql_queue.SqlQueue(),
     job_features.JobFeatures(),
     job_path.JobPath(),

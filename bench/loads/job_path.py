@@ -18,6 +18,9 @@ SYSTEMS = {"gateway": "sql", "pgmq": "pgmq", "River": "river"}
 PACED = "paced"
 #: Jobs per call, for producers and workers alike.
 MODES = {"batches": PER_CALL, "single": 1, PACED: 1}
+#: The mode, the metric, the peer and the ratio.
+TARGETS = [("batches", "records_per_s", "River", 1.0), ("batches", "records_per_s", "pgmq", 0.8), ("single", "records_per_s", "pgmq", 0.7),
+           (PACED, "start_p50_ms", "pgmq", 2.0)]
 
 
 @dataclass(frozen=True)
@@ -61,10 +64,11 @@ class JobPath(AgedQueueLoad):
 
     def rows(self, found: Found) -> list[Row]:
         rows = []
-        for mode, per_call in MODES.items():
-            title, metric, unit, show = (("median latency", "ack_p50_ms", "ms", milliseconds) if mode == PACED else
-                                         (f"{per_call} per call", "records_per_s", "jobs/s", thousands))
-            peers = "; ".join(f"{peer} {show(found.median(f'{peer}, {mode}', metric))}" for peer in SYSTEMS if peer != "gateway")
-            rows.append(Row(load=f"enqueue to ack, {title}", figure="none", value=found.median(f"gateway, {mode}", metric), unit=unit,
-                            limit=None, at_least=mode != PACED, behind=peers))
+        for mode, metric, peer, limit in TARGETS:
+            is_rate = metric == "records_per_s"
+            title, show = (f"{MODES[mode]} per call", thousands) if is_rate else ("median time until received", milliseconds)
+            own, other = (f"{system}, {mode}" for system in ("gateway", peer))
+            rows.append(Row(load=f"enqueue to ack, {title}", figure=f"{'≥' if is_rate else '≤'} {limit} × {peer}",
+                            value=found.ratio(metric, own, other), unit="×", limit=limit, at_least=is_rate,
+                            behind=f"{show(found.median(own, metric))} against {show(found.median(other, metric))}"))
         return [*rows, *self.memory_rows(found)]

@@ -280,13 +280,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_move_job(id bigint, run_a
 RETURNS bigint
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     job __SCHEMA__.__PREFIX___kafka_job;
@@ -343,13 +337,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_send_due_jobs(max_jobs in
 RETURNS bigint
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     at        CONSTANT timestamptz := clock_timestamp();

@@ -70,13 +70,7 @@ RETURNS TABLE (id bigint, state text, "partition" int, "offset" bigint, key byte
     run_at timestamptz, locked_until timestamptz, last_error text)
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 #variable_conflict use_column
 DECLARE

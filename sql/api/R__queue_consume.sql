@@ -38,13 +38,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___consume(consumer_group text, to
 RETURNS TABLE ("partition" int, "offset" bigint, "timestamp" timestamptz, key bytea, value bytea, headers jsonb)
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     source __SCHEMA__.__PREFIX___topic;

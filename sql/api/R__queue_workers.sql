@@ -34,13 +34,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___receive(
 RETURNS TABLE (receipt text, "partition" int, "offset" bigint, key bytea, value bytea, headers jsonb, priority int, delivery_count int)
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 #variable_conflict use_column
 DECLARE
@@ -240,13 +234,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___ack(receipt anycompatible)
 RETURNS int
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     receipts text[];
@@ -303,13 +291,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___nack(receipt anycompatible, del
 RETURNS int
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     parsed  record;
@@ -348,13 +330,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___snooze(receipt anycompatible, d
 RETURNS int
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     parsed  record;
@@ -376,13 +352,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___reject(receipt anycompatible, r
 RETURNS int
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     parsed  record;
@@ -404,13 +374,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___extend(receipt anycompatible, v
 RETURNS int
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     parsed  record;

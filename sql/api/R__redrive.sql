@@ -36,9 +36,15 @@ $$;
 -- step: counting the selected dead records
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_redrive_count(grp text, topic bigint, letter_topic bigint, dead_before timestamptz,
     OUT in_log bigint, OUT expired bigint)
-LANGUAGE sql STABLE AS $$
-    SELECT count(*) FILTER (WHERE r.is_in_log), count(*) FILTER (WHERE NOT r.is_in_log)
-      FROM (SELECT r.is_in_log FROM __SCHEMA__.__PREFIX___kafka_redrive_records($1, $2, $3, $4) r OFFSET 0) r
+LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET jit = off
+AS $$
+BEGIN
+    SELECT count(*) FILTER (WHERE r.is_in_log), count(*) FILTER (WHERE NOT r.is_in_log) INTO in_log, expired
+      FROM (SELECT r.is_in_log FROM __SCHEMA__.__PREFIX___kafka_redrive_records($1, $2, $3, $4) r OFFSET 0) r;
+END
 $$;
 
 -- step: the retained parts of the dead-letter topics that hold letters of the selected records

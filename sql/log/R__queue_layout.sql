@@ -188,13 +188,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_stale_layouts()
 RETURNS SETOF bigint
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     never         timestamptz;
@@ -216,13 +210,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_refresh_layouts(top
 RETURNS void
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     recent    CONSTANT timestamptz := (
@@ -286,16 +274,23 @@ AS $$
 DECLARE
     is_locked CONSTANT boolean[] := __SCHEMA__.__PREFIX___kafka_try_locks(topic_ids, lock_keys);
     since     CONSTANT timestamptz := (SELECT l.recent_from FROM __SCHEMA__.__PREFIX___kafka_queue_layout l WHERE l.topic_id = topic_ids[1] AND l.partition_id = partition_ids[1]);
+    log       record;
 BEGIN
     now_ms := floor(extract(epoch FROM now()) * 1000)::bigint;
-    FOR topic_id, partition_id, partition_count, next_seq, log_start_seq, max_timestamp IN
-        SELECT k.topic_id, k.partition_id, coalesce((SELECT t.partition_count FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = k.topic_id AND t.kafka_deleted_at IS NULL), 0),
-               e.next_seq, e.noted_start_seq, CASE WHEN e.is_mapped OR since IS NULL THEN e.max_timestamp END
+    FOR log IN
+        SELECT k.topic_id, k.partition_id, coalesce((SELECT t.partition_count FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = k.topic_id AND t.kafka_deleted_at IS NULL), 0) AS count,
+               e.next_seq, e.noted_start_seq, CASE WHEN e.is_mapped OR since IS NULL THEN e.max_timestamp END AS max_timestamp
           FROM (SELECT unnest(topic_ids) AS topic_id, unnest(partition_ids) AS partition_id, unnest(is_locked) AS is_locked) k,
                __SCHEMA__.__PREFIX___kafka_log_span(k.topic_id, k.partition_id, coalesce(since, '-infinity')) e WHERE k.is_locked
     LOOP
+        topic_id := log.topic_id;
+        partition_id := log.partition_id;
+        partition_count := log.count;
+        next_seq := log.next_seq;
+        log_start_seq := log.noted_start_seq;
+        max_timestamp := log.max_timestamp;
         IF max_timestamp IS NULL THEN
-            SELECT e.next_seq, e.max_timestamp INTO next_seq, max_timestamp FROM __SCHEMA__.__PREFIX___kafka_log_end(__PREFIX___kafka_lock_partitions.topic_id, __PREFIX___kafka_lock_partitions.partition_id) e;
+            SELECT greatest(e.next_seq, log.next_seq), e.max_timestamp INTO next_seq, max_timestamp FROM __SCHEMA__.__PREFIX___kafka_log_end(log.topic_id, log.partition_id) e;
         END IF;
         RETURN NEXT;
     END LOOP;

@@ -164,8 +164,8 @@ BEGIN
                          SELECT e FROM __SCHEMA__.__PREFIX___kafka_outbox_order e WHERE e.transaction_id = c.transaction_id AND e.slot <> active OFFSET 0) e LIMIT 10000);
     IF cardinality(kept) < 10000 AND __SCHEMA__.__PREFIX___kafka_ddl_suspended_until() IS NULL THEN
         EXECUTE format('TRUNCATE %s', idle);
-        INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_order (transaction_id, "position", slot, priority, partition_id, topic_id, commit_order, precedes)
-        SELECT k.transaction_id, k."position", active, k.priority, k.partition_id, k.topic_id, k.commit_order, k.precedes FROM unnest(kept) k
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_order (transaction_id, "position", slot, priority, partition_id, topic_id, commit_order, precedes, copies)
+        SELECT k.transaction_id, k."position", active, k.priority, k.partition_id, k.topic_id, k.commit_order, k.precedes, k.copies + 1 FROM unnest(kept) k
         ON CONFLICT DO NOTHING;
     END IF;
 EXCEPTION WHEN lock_not_available THEN

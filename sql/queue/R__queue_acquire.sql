@@ -350,13 +350,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_has_ready(grp text,
 RETURNS boolean
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     topic   CONSTANT __SCHEMA__.__PREFIX___topic := (SELECT t FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = $2);
@@ -379,13 +373,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_sum_of_ends(topic b
 RETURNS bigint
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 BEGIN
     RETURN (SELECT sum(e.end_seq) FROM generate_series(0, partition_count - 1) p, __SCHEMA__.__PREFIX___kafka_queue_log(topic, p, false) e);

@@ -107,13 +107,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_merge_counts()
 RETURNS boolean
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     max_rows CONSTANT int := 50000;

@@ -41,6 +41,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_raise_floor(state _
 RETURNS void
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
+    at  CONSTANT timestamptz := clock_timestamp();
     old record;
     new record;
 BEGIN
@@ -50,9 +51,9 @@ BEGIN
     END IF;
     SELECT * INTO old FROM __SCHEMA__.__PREFIX___kafka_queue_floor_of(state.queue_id);
     SELECT least(finished_seq + 1, min(lower(d.seqs)), (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_first_waiting(state.queue_id) w)) AS first_seq,
-           least(statement_timestamp(), to_timestamp(min(d.id) / 1e6), (
+           least(at, to_timestamp(min(d.id) / 1e6), (
                SELECT min(w.due_at) FROM generate_series(0, 9) p, LATERAL (
-                      SELECT w.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_due(state.queue_id, p, statement_timestamp()) w LIMIT 1) w)) AS due_at,
+                      SELECT w.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_due(state.queue_id, p, at) w LIMIT 1) w)) AS due_at,
            least(state.last_delivery + 1, (SELECT k.delivery_id FROM __SCHEMA__.__PREFIX___kafka_queue_keys(state.queue_id) k LIMIT 1)) AS delivery_id
       INTO new FROM unnest(state.deliveries) listed(id), LATERAL (
            SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_delivery d WHERE d.queue_id = state.queue_id AND d.id = listed.id LIMIT 1) d;

@@ -36,7 +36,8 @@ DECLARE
            AND CASE WHEN h.due_at = 'infinity' THEN k.hash NOT IN (SELECT unnest(b.key_hashes) FROM __SCHEMA__.__PREFIX___kafka_queue_keys(queue) b) END);
 BEGIN
     IF heads <> '{}' THEN
-        UPDATE __SCHEMA__.__PREFIX___kafka_queue_waiting w SET due_at = statement_timestamp() WHERE w.ctid = ANY (heads);
+        UPDATE __SCHEMA__.__PREFIX___kafka_queue_waiting w SET due_at = greatest(statement_timestamp(), (SELECT f.due_at FROM __SCHEMA__.__PREFIX___kafka_queue_floor_of(queue) f))
+         WHERE w.ctid = ANY (heads);
     END IF;
 END
 $$;

@@ -173,13 +173,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_is_started(grp text
 RETURNS boolean
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 BEGIN
     IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = -1) THEN
@@ -200,13 +194,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_start(grp text, top
 RETURNS void
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 BEGIN
     PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, -1));
@@ -226,13 +214,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_reset(grp text, top
 RETURNS void
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     queue CONSTANT bigint := __SCHEMA__.__PREFIX___kafka_queue_new_id();
@@ -266,13 +248,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_delete(grp text, to
 RETURNS bigint
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     topics  bigint[];
@@ -318,13 +294,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_unswept()
 RETURNS SETOF bigint
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 BEGIN
     RETURN QUERY SELECT q.id FROM __SCHEMA__.__PREFIX___kafka_queue q, __SCHEMA__.__PREFIX___kafka_queue_needs_sweep(q) WHERE q.partition_id >= 0;
@@ -338,13 +308,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_sweep(queue_id bigi
 RETURNS void
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     queue __SCHEMA__.__PREFIX___kafka_queue;
@@ -393,13 +357,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_requeue(queue_id bi
 RETURNS bigint[]
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     queue      __SCHEMA__.__PREFIX___kafka_queue;

@@ -8,13 +8,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_share_acquire(
 RETURNS TABLE (partition_id int, first_offset bigint, last_offset bigint, delivery_count int)
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 #variable_conflict use_column
 DECLARE
@@ -89,13 +83,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_share_acknowledge(
 RETURNS text
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     -- Indexed by type + 1: gap, accept, release, reject, renew.
@@ -199,13 +187,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_share_release(grp text, m
 RETURNS void
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     held record;
@@ -230,13 +212,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_share_offsets(grp text)
 RETURNS TABLE (topic_id bigint, partition_id int, start_offset bigint, lag bigint)
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 BEGIN
     RETURN QUERY

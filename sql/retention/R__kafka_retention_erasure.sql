@@ -54,13 +54,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_erase_last_rows(deadline 
 RETURNS boolean
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     log __SCHEMA__.__PREFIX___kafka_partition;

@@ -100,13 +100,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_retain(
 RETURNS bigint
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     due_after CONSTANT timestamptz := CASE reason WHEN 'age' THEN at - max_age ELSE at END;
@@ -165,13 +159,7 @@ RETURNS void
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
 SET work_mem = '32MB'
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     max_rows CONSTANT int := CASE WHEN clock_timestamp() < statement_timestamp() + interval '1 second' THEN 50000 ELSE 1000 END;
@@ -243,13 +231,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_move_retained(lower
 RETURNS boolean
 LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     remaining int := 100000;
@@ -288,13 +270,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_passable_seq(grp te
 RETURNS bigint
 LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_indexscan = on
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET enable_incremental_sort = off
-SET jit = off
+{INDEX_PLANS}
 AS $$
 DECLARE
     queue      record;

@@ -123,10 +123,11 @@ $$;
 
 -- step: copying the needed rows of some tables
 -- They are the default table of a time partition, or all tables of consecutive ones. Blocks no writer. The copy is filled while it is
--- unlogged, so that no publication sees the rows again. Its comment describes the sources for kafka_attach_copy.
+-- unlogged, so that no publication sees the rows again. Its comment describes the sources for kafka_attach_copy. SECURITY DEFINER
+-- gives the copy the owner and the default privileges of the other time partitions.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_copy_tables(relations regclass[])
 RETURNS void
-LANGUAGE plpgsql VOLATILE STRICT
+LANGUAGE plpgsql VOLATILE STRICT SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET datestyle = ISO
 SET row_security = off
@@ -135,14 +136,18 @@ SET jit = off
 AS $$
 DECLARE
     copy    CONSTANT text := '__SCHEMA__.__PREFIX___kafka_copy';
-    -- Before the copy, so that any later change is noticed.
-    version CONSTANT text := __SCHEMA__.__PREFIX___kafka_rows_version(relations);
+    version text;
     columns CONSTANT text := (SELECT string_agg(quote_ident(a.attname), ', ' ORDER BY a.attnum) FROM pg_attribute a
                                WHERE a.attrelid = '__SCHEMA__.__PREFIX___message'::regclass AND a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = '');
     source  record;
 BEGIN
     SELECT min(l.lower_at) AS lower_at, max(l.upper_at) AS upper_at, bool_and(cardinality(relations) = 1 AND l.relation <> l.time_partition) AS is_class
-      INTO source FROM __SCHEMA__.__PREFIX___kafka_leaf_tables() l WHERE l.relation = ANY (relations);
+      INTO source FROM __SCHEMA__.__PREFIX___kafka_leaf_tables() l WHERE l.relation = ANY (relations) HAVING count(*) = cardinality(relations);
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+    -- Before the copy, so that any later change is noticed.
+    version := __SCHEMA__.__PREFIX___kafka_rows_version(relations);
     EXECUTE format('CREATE UNLOGGED TABLE %s (LIKE __SCHEMA__.__PREFIX___message INCLUDING ALL EXCLUDING IDENTITY EXCLUDING COMMENTS EXCLUDING STATISTICS)', copy);
     EXECUTE format('INSERT INTO %s (%s) %s', copy, columns, __SCHEMA__.__PREFIX___kafka_needed_rows(relations, columns));
     EXECUTE format('ALTER TABLE %s SET LOGGED', copy);
@@ -153,8 +158,13 @@ BEGIN
     EXECUTE format('COMMENT ON TABLE %s IS %L', copy, to_jsonb(source) || jsonb_build_object('relations', relations::oid[]::text, 'version', version));
     PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_schema_lock_key('time partitions'));
     PERFORM __SCHEMA__.__PREFIX___kafka_require_ddl('copy time partitions');
+-- Another run is copying or dropping tables.
+EXCEPTION WHEN duplicate_table OR unique_violation OR undefined_table OR lock_not_available OR deadlock_detected THEN
+    NULL;
 END
 $$;
+
+REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_copy_tables FROM PUBLIC;
 
 -- step: replacing the sources by their copy
 -- Returns the name of the new table; an empty string if it must wait for a snapshot that cannot see the copied rows, or for a lock;
@@ -177,7 +187,7 @@ DECLARE
     leaves    record;
     name      text;
 BEGIN
-    IF copy IS NULL THEN
+    IF (SELECT pg_has_role(c.relowner, 'USAGE') FROM pg_class c WHERE c.oid = copy) IS NOT TRUE THEN
         RETURN NULL;
     END IF;
     PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_schema_lock_key('time partitions'));

@@ -22,6 +22,10 @@ const ROW_PREFIX_LENGTH: usize = 100_000;
 /// The values that one call of `kafka_stage` takes from a table. An array holds at most 1 GB.
 const STAGED_ARRAY_BYTES: usize = 32 * 1024 * 1024;
 
+/// The SET clauses of a function whose cached plans must use the intended indexes (storage.md D5).
+const INDEX_PLANS: &str = "SET plan_cache_mode = force_generic_plan\nSET enable_indexscan = on\nSET enable_seqscan = off\n\
+    SET enable_bitmapscan = off\nSET enable_sort = off\nSET enable_incremental_sort = off\nSET jit = off";
+
 /// A regular expression for the default names of the topics that DataHub's Events API reads.
 const DATAHUB_EVENT_TOPICS: &str = "PlatformEvent_v1|MetadataChangeLog_(Versioned|Timeseries)_v1";
 
@@ -43,6 +47,7 @@ static CONSTANTS: LazyLock<HashMap<&str, String>> = LazyLock::new(|| {
         ("MAX_TOPIC_NAME_LENGTH", wire::MAX_TOPIC_NAME_LEN.to_string()),
         ("INTERNAL_TOPICS", internal_topics.join(", ")),
         ("ROW_PREFIX_LENGTH", ROW_PREFIX_LENGTH.to_string()),
+        ("INDEX_PLANS", INDEX_PLANS.to_owned()),
         ("STAGED_ARRAY_BYTES", STAGED_ARRAY_BYTES.to_string()),
         ("DATAHUB_EVENT_TOPICS", DATAHUB_EVENT_TOPICS.to_owned()),
         ("DEFAULT_PRIORITY", priority::RECORD.to_string()),

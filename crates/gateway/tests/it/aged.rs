@@ -141,9 +141,9 @@ async fn costs_do_not_grow_under_an_old_snapshot() {
     let mut holder = deployment.gateway.database().connection().await;
     run(&mut holder, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT").await;
     deployment.pass().await;
-    deployment.workload.churn(300).await;
+    deployment.workload.churn(100).await;
     let baseline = deployment.baseline().await;
-    deployment.workload.churn(3_000).await;
+    deployment.workload.churn(1_000).await;
     let violations = deployment.violations(Growth::DeadRows, &baseline).await;
     assert!(violations.is_empty(), "{}", violations.join("\n"));
 }

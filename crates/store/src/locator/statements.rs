@@ -7,8 +7,8 @@ const ENDS: &str = "k.*, e.next_seq, e.compacted_records, e.is_mapped, e.recent_
       {kafka_first_open}(k.topic_id, k.partition_id) AS first_open_seq, (SELECT {kafka_queue_token}()) AS token \
     FROM unnest($1::bigint[], $2::int[]) AS k(topic_id, partition_id), {kafka_log_span}(k.topic_id, k.partition_id, {since}) e";
 
-/// Fragment: the backdate token. The subquery makes PostgreSQL compute it in every execution instead of once per plan.
-const TOKEN: &str = "{kafka_backdate_token}({kafka_backdate_version}((SELECT '{kafka_backdate_seq}'::regclass), NULL))";
+/// Fragment: the backdate token. The subquery reads nothing; it makes the plan depend on `message`.
+const TOKEN: &str = "(SELECT {kafka_queue_token}() WHERE NOT EXISTS (SELECT FROM {message} WHERE false))";
 
 statements! {
     pub(super) struct LocatorStatements where ends = ENDS, token = TOKEN, since = "NULL", recovery_epoch = "NULL::int";

@@ -37,7 +37,11 @@ impl Retention {
             let next = self.statements.next_rewrite().bind(max_bytes.cast_signed()).bind(is_urgent);
             let relations: Option<String> = self.row_within(TIMEOUT, next).await?.try_get("relations")?;
             let Some(relations) = relations.filter(|_| may_copy) else { return Ok(rewritten) };
-            self.row_within(TIMEOUT, self.statements.copy_tables().bind(relations)).await?;
+            if let Err(error) = self.row_within(TIMEOUT, self.statements.copy_tables().bind(relations)).await {
+                // Without a copy, the expired rows must be deleted.
+                self.row_within(TIMEOUT, self.statements.next_rewrite().bind(0_i64).bind(is_urgent)).await?;
+                return Err(error);
+            }
             has_copied = true;
             let deadline = Instant::now() + SNAPSHOT_WAIT;
             outcome = self.attach_copy().await?;

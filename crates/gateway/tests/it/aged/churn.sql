@@ -13,7 +13,7 @@ BEGIN
         SET LOCAL synchronous_commit = off;
         FOREACH name IN ARRAY '{aged-queue,aged-ordered,aged-keyed}'::text[] LOOP
             PERFORM CASE delivery_count WHEN 1 THEN @nack(receipt, '0')::text ELSE @ack(receipt)::text END FROM @receive(name, 'aged-jobs', 1);
-            PERFORM @ack(receipt) FROM generate_series(1, 2) n, @receive(name, 'aged-jobs', 99 + n);
+            PERFORM @ack(receipt) FROM generate_series(1, 2) n, @receive(name, 'aged-jobs', 2 + n);
         END LOOP;
         COMMIT;
     END LOOP;

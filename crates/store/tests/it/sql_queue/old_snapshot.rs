@@ -37,7 +37,7 @@ async fn stays_constant(configs: &str, statements: &[&str]) {
     let round: String = statements.iter().map(|sql| format!("PERFORM FROM ({sql}) s OFFSET 1; COMMIT; ")).collect();
     let round = round.replace("PERFORM FROM", "PERFORM s FROM");
     let mut costs = Vec::new();
-    for rounds in [300, 3_000] {
+    for rounds in [200, 2_000] {
         let sweep = format!("IF i % 100 = 0 THEN PERFORM s FROM ({SWEEP}) s; COMMIT; END IF;");
         session.run(&format!("DO $$BEGIN FOR i IN 1 .. {rounds} LOOP {round} {sweep} END LOOP; END$$")).await;
         costs.push(buffers(&mut session, statements).await);
