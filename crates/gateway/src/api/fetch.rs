@@ -265,7 +265,10 @@ async fn read(
             }
             Ok((key, end))
         });
-        let left = if is_done { 0 } else { read.limit.saturating_sub(read.bytes) };
+        let left = read.limit.saturating_sub(read.bytes);
+        let lacks_space = |(key, _): &(PartitionKey, _)| ctx.shared.store.log.has_rows_above(*key, left);
+        let is_done = is_done || read.bytes > 0 && left < partition.max_bytes && key.as_ref().is_ok_and(lacks_space);
+        let left = if is_done { 0 } else { left };
         let at_least_one = read.bytes == 0 && read.limit > 0;
         let limit = ReadLimit { max_bytes: partition.max_bytes.min(left), at_least_one };
         let (answer, is_cut) = match (key, leader_epoch::error(partition.leader_epoch, session.leader_epoch())) {

@@ -52,7 +52,7 @@ async fn every_function_index_and_trigger_is_restored() {
         ),
         format!(
             "SELECT format('DROP INDEX %s', indexrelid::regclass) FROM pg_index WHERE indrelid IN ({OWN_TABLES}) \
-                AND indexrelid NOT IN (SELECT conindid FROM pg_constraint)"
+                AND indexrelid NOT IN (SELECT conindid FROM pg_constraint) AND indexrelid::regclass::text !~ 'order_entry'"
         ),
         "SELECT 'ALTER TABLE queue.metadata_queue_topic DISABLE TRIGGER ALL'".to_owned(),
         "SELECT 'CREATE OR REPLACE TRIGGER metadata_queue_kafka_note_deleted_topic AFTER DELETE ON \

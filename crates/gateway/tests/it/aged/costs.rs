@@ -91,12 +91,8 @@ impl Costs {
 }
 
 fn is_checked(name: &str, growth: Growth) -> bool {
-    if growth == Growth::DeadRows {
-        return !lists("not on a request path", name) && !lists("grows under an old snapshot", name);
-    } else if lists("grows with the history", name) {
-        return growth == Growth::Backlog;
-    }
-    !lists("not on a request path", name)
+    let may_grow = growth == Growth::DeadRows && lists("grows under an old snapshot", name);
+    !may_grow && !lists("not on a request path", name)
 }
 
 /// The name in the statement's closing comment, or else the start of its text.

@@ -150,6 +150,11 @@ impl Log {
         }
     }
 
+    /// Whether the partition's rows were large and larger than this at its last read. Reading one would then only waste it.
+    pub fn has_rows_above(&self, partition: PartitionKey, bytes: usize) -> bool {
+        self.state.waiters.row_bytes(partition).is_some_and(|row_bytes| row_bytes > bytes.max(LARGE_ROW))
+    }
+
     fn uses_tail(&self, is_compacted: bool, reader: Reader<'_>) -> bool {
         !is_compacted && reader.role.is_none() && !self.state.tail.is_off()
     }
