@@ -332,7 +332,8 @@ CREATE TABLE queue.metadata_queue_kafka_outbox_order (
     is_requeued boolean,
     is_prepared boolean,
     precedes xid8[],
-    PRIMARY KEY (transaction_id, "position", slot)
+    copies integer NOT NULL DEFAULT 0,
+    PRIMARY KEY (transaction_id, "position", slot, copies)
 ) PARTITION BY LIST (slot);
 CREATE INDEX metadata_queue_kafka_outbox_order_entry ON queue.metadata_queue_kafka_outbox_order (topic_id, partition_id, "position") WHERE topic_id IS NOT NULL;
 

@@ -7,26 +7,27 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_consume_next(grp text, to
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
     log       CONSTANT record := __SCHEMA__.__PREFIX___kafka_queue_log(topic, partition, true);
-    offset_id bigint;
+    committed bigint;
     stored    record;
     scanned   record;
 BEGIN
-    SELECT o.id INTO offset_id FROM (SELECT) one
-      LEFT JOIN __SCHEMA__.__PREFIX___consumer_offset o ON o.consumer_group = grp AND o.topic_id = topic AND o.partition_id = partition
+    SELECT o.offset_value INTO committed FROM (SELECT) one LEFT JOIN __SCHEMA__.__PREFIX___kafka_queue_committed(grp, topic, partition) o ON true
      WHERE greatest(o.offset_value + 1, log.start_seq) < log.end_seq AND NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_owner(grp, topic, partition));
     IF NOT FOUND OR NOT pg_try_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, partition)) THEN
         RETURN;
     END IF;
-    IF offset_id IS NULL THEN
+    IF committed IS NULL THEN
         INSERT INTO __SCHEMA__.__PREFIX___consumer_offset (consumer_group, topic_id, partition_id) VALUES (grp, topic, partition) ON CONFLICT DO NOTHING;
     END IF;
-    SELECT o.id, greatest(o.offset_value, log.start_seq - 1) AS after_seq INTO stored FROM __SCHEMA__.__PREFIX___consumer_offset o
-     WHERE o.consumer_group = grp AND o.topic_id = topic AND o.partition_id = partition FOR NO KEY UPDATE SKIP LOCKED;
+    -- A backward scan, as in kafka_queue_committed.
+    SELECT o.ctid, greatest(o.offset_value, log.start_seq - 1) AS after_seq INTO stored FROM __SCHEMA__.__PREFIX___consumer_offset o
+     WHERE o.consumer_group = grp AND o.topic_id = topic AND o.partition_id BETWEEN partition AND partition
+     ORDER BY o.partition_id DESC LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED;
     IF stored.after_seq + 1 < log.end_seq IS NOT TRUE THEN
         RETURN;
     END IF;
     scanned := __SCHEMA__.__PREFIX___kafka_queue_scan(log.layout, NULL, stored.after_seq, log.end_seq, max_records, 9223372036854775807, true, false, NULL, NULL);
-    UPDATE __SCHEMA__.__PREFIX___consumer_offset o SET offset_value = scanned.last_seq WHERE o.id = stored.id;
+    UPDATE __SCHEMA__.__PREFIX___consumer_offset o SET offset_value = scanned.last_seq WHERE o.ctid = stored.ctid;
     seqs := scanned.seqs;
     since := scanned.since;
     until := scanned.until;

@@ -68,6 +68,10 @@ BEGIN
     PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_schema_lock_key('time partitions'));
     IF __SCHEMA__.__PREFIX___kafka_ddl_suspended_until() IS NULL THEN
         PERFORM __SCHEMA__.__PREFIX___kafka_premake_until(until);
+        -- A copy that waits to replace old time partitions (storage.md D17).
+        IF to_regclass('__SCHEMA__.__PREFIX___kafka_copy') IS NOT NULL THEN
+            EXECUTE 'DROP TABLE __SCHEMA__.__PREFIX___kafka_copy';
+        END IF;
     END IF;
     IF NOT __SCHEMA__.__PREFIX___kafka_covered_times() @> tstzrange(now(), until, '[]')
         AND (SELECT p.partdefid = 0 FROM pg_partitioned_table p WHERE p.partrelid = '__SCHEMA__.__PREFIX___message'::regclass) THEN

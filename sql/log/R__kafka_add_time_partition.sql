@@ -73,8 +73,9 @@ BEGIN
     SELECT string_agg(format('CREATE TABLE __SCHEMA__.%I PARTITION OF %s %s', name || '_' || CASE WHEN c.is_default THEN 'default' ELSE c.suffix END,
                added, CASE WHEN c.is_default THEN 'DEFAULT' ELSE format('FOR VALUES IN (%s)', array_to_string(c.topic_ids, ', ')) END), '; ')
       INTO classes FROM __SCHEMA__.__PREFIX___kafka_retention_classes(upper_bound - lower_bound) c HAVING count(*) > 1 AND length(name) <= 53;
-    EXECUTE format('CREATE TABLE %s (LIKE %s %s) %s', added, message, options, 'PARTITION BY LIST (topic_id); ' || classes);
-    EXECUTE format('ALTER TABLE %s ATTACH PARTITION %s FOR VALUES FROM (%L) TO (%L)', message, added, lower_bound, upper_bound);
+    EXECUTE format('CREATE TABLE %s (LIKE %s %s) %s', added, message, options, CASE WHEN classes IS NOT NULL THEN 'PARTITION BY LIST (topic_id)' END);
+    -- The classes come last: from PostgreSQL 17 on, attaching a table gives the identity column only to that table.
+    EXECUTE format('ALTER TABLE %s ATTACH PARTITION %s FOR VALUES FROM (%L) TO (%L); %s', message, added, lower_bound, upper_bound, classes);
     PERFORM __SCHEMA__.__PREFIX___kafka_identify_rows(t.relid) FROM pg_partition_tree(added::regclass) t;
 END
 $$;
@@ -124,21 +125,21 @@ BEGIN
         RETURN NULL;
     END IF;
     LOCK TABLE ONLY __SCHEMA__.__PREFIX___message IN ACCESS EXCLUSIVE MODE;
-    EXECUTE format('ALTER TABLE __SCHEMA__.__PREFIX___message DETACH PARTITION %s', __SCHEMA__.__PREFIX___kafka_time_partition_name(old.time_partition));
     IF (SELECT sum(pg_relation_size(leaf)) FROM unnest(old.leaves) leaf) = 0 THEN
-        EXECUTE format('DROP TABLE %s', old.time_partition);
+        EXECUTE format('DROP TABLE %s', __SCHEMA__.__PREFIX___kafka_time_partition_name(old.time_partition));
         PERFORM __SCHEMA__.__PREFIX___kafka_add_time_partition(old.relname, old.lower_at, old.upper_at);
         RETURN old.relname;
     END IF;
+    EXECUTE format('ALTER TABLE __SCHEMA__.__PREFIX___message DETACH PARTITION %s', __SCHEMA__.__PREFIX___kafka_time_partition_name(old.time_partition));
     cut := clock_timestamp();
     name := '__PREFIX___message_p' || to_char(cut, 'YYYYMMDD_HH24MISS');
     EXECUTE format('ALTER TABLE __SCHEMA__.__PREFIX___message ATTACH PARTITION %s FOR VALUES FROM (%L) TO (%L)', old.time_partition, old.lower_at, cut);
     PERFORM __SCHEMA__.__PREFIX___kafka_add_time_partition(name, cut, old.upper_at);
     RETURN name;
 EXCEPTION
-    -- A long reader, a row from the future, or another gateway is in the way.
+    -- A long reader, a row from the future, or another gateway is in the way, or a restored table lacks the identity column.
     WHEN lock_not_available OR deadlock_detected OR check_violation OR invalid_object_definition OR undefined_table OR duplicate_table
-      OR dependent_objects_still_exist OR insufficient_privilege THEN
+      OR dependent_objects_still_exist OR insufficient_privilege OR object_not_in_prerequisite_state THEN
         RETURN NULL;
 END
 $$;

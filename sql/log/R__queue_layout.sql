@@ -50,11 +50,9 @@ $$;
 
 -- step: the start and end of a log, from its layout
 -- A constant since also keeps the plan from locking older time partitions; the result then holds only if is_mapped. With a NULL since
--- it always holds. mapped_start_seq reads no row, and so misses those that SQL has deleted since the layout's refresh. max_timestamp is
--- NULL if the last row is in an old time partition.
+-- it always holds. mapped_start_seq reads no row, and so misses those that SQL has deleted since the layout's refresh.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_log_span(topic bigint, partition int, since timestamptz)
-RETURNS TABLE (log_start_seq bigint, mapped_start_seq bigint, noted_start_seq bigint, next_seq bigint, max_timestamp bigint,
-    compacted_records bigint, is_mapped boolean, recent_from timestamptz)
+RETURNS TABLE (log_start_seq bigint, mapped_start_seq bigint, next_seq bigint, compacted_records bigint, is_mapped boolean, recent_from timestamptz)
 LANGUAGE sql STABLE AS $$
     SELECT CASE WHEN e.compacted_records IS NOT NULL THEN s.start_seq
                 WHEN l.token IS NOT NULL AND (s.start_seq = s.next_seq OR s.start_seq >= (
@@ -63,12 +61,11 @@ LANGUAGE sql STABLE AS $$
                         AND m.enqueued_at >= __SCHEMA__.__PREFIX___kafka_queue_since(l, s.start_seq, 5) AND m.enqueued_at < __SCHEMA__.__PREFIX___kafka_queue_until(l, s.start_seq)
                       ORDER BY m.enqueue_seq LIMIT 1)) THEN s.start_seq
                 ELSE (SELECT a.log_start_seq FROM __SCHEMA__.__PREFIX___kafka_log_end($1, $2) a) END,
-           s.start_seq, e.noted_start_seq, s.next_seq, CASE WHEN e.last_seq + 1 >= s.old_end_seq OR s.old_end_seq IS NULL THEN e.max_timestamp END,
-           e.compacted_records, l.recent_from >= coalesce($3, '-infinity') IS TRUE, l.recent_from
+           s.start_seq, s.next_seq, e.compacted_records, l.recent_from >= coalesce($3, '-infinity') IS TRUE, l.recent_from
       FROM (SELECT) always LEFT JOIN LATERAL __SCHEMA__.__PREFIX___kafka_log_layout($1, $2) l ON true
      CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_log_tail($1, $2, coalesce($3, l.recent_from), NULL) e
      CROSS JOIN LATERAL (SELECT greatest(e.noted_start_seq, CASE WHEN e.compacted_records IS NULL THEN l.start_seq END) AS start_seq,
-                                l.end_seqs[cardinality(l.end_seqs)] AS old_end_seq, greatest(e.next_seq, l.end_seqs[cardinality(l.end_seqs)]) AS next_seq) s
+                                greatest(e.next_seq, l.end_seqs[cardinality(l.end_seqs)]) AS next_seq) s
 $$;
 
 -- step: the same as a view
@@ -279,9 +276,11 @@ BEGIN
     now_ms := floor(extract(epoch FROM now()) * 1000)::bigint;
     FOR log IN
         SELECT k.topic_id, k.partition_id, coalesce((SELECT t.partition_count FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = k.topic_id AND t.kafka_deleted_at IS NULL), 0) AS count,
-               e.next_seq, e.noted_start_seq, CASE WHEN e.is_mapped OR since IS NULL THEN e.max_timestamp END AS max_timestamp
-          FROM (SELECT unnest(topic_ids) AS topic_id, unnest(partition_ids) AS partition_id, unnest(is_locked) AS is_locked) k,
-               __SCHEMA__.__PREFIX___kafka_log_span(k.topic_id, k.partition_id, coalesce(since, '-infinity')) e WHERE k.is_locked
+               greatest(e.next_seq, l.end_seqs[cardinality(l.end_seqs)]) AS next_seq, e.noted_start_seq,
+               CASE WHEN since IS NULL OR l.recent_from >= since AND coalesce(e.last_seq + 1, 0) >= ALL (l.end_seqs) THEN e.max_timestamp END AS max_timestamp
+          FROM (SELECT unnest(topic_ids) AS topic_id, unnest(partition_ids) AS partition_id, unnest(is_locked) AS is_locked) k
+          LEFT JOIN LATERAL __SCHEMA__.__PREFIX___kafka_log_layout(k.topic_id, k.partition_id) l ON true
+         CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_log_tail(k.topic_id, k.partition_id, since, NULL) e WHERE k.is_locked
     LOOP
         topic_id := log.topic_id;
         partition_id := log.partition_id;

@@ -78,9 +78,10 @@ BEGIN
 END
 $$;
 
--- The transactions and partitions that may have waiting records. unnest(ARRAY(...)) keeps the estimated cost low.
+-- The transactions and partitions that may have waiting records. unnest(ARRAY(...)) keeps the estimated cost low. The senders of
+-- earlier releases insert a priority until a later script replaces them.
 CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___kafka_outbox_commit AS
-SELECT w.* FROM __SCHEMA__.__PREFIX___kafka_outbox_state s, LATERAL (
+SELECT w.*, NULL::smallint AS priority FROM __SCHEMA__.__PREFIX___kafka_outbox_state s, LATERAL (
        SELECT e.transaction_id, p.topic_id, p.partition_id
          FROM unnest(s.topic_ids, s.partition_ids, s.positions) p(topic_id, partition_id, "position"), LATERAL (
               SELECT e.transaction_id FROM __SCHEMA__.__PREFIX___kafka_outbox_order e
@@ -242,9 +243,6 @@ BEGIN
     IF TG_RELID NOT IN ('__SCHEMA__.__PREFIX___kafka_outbox_order_0'::regclass, '__SCHEMA__.__PREFIX___kafka_outbox_order_1'::regclass) THEN
         RAISE EXCEPTION 'trigger % on table % calls a function that is reserved for __PREFIX___kafka_outbox_order',
             TG_NAME, TG_RELID::regclass USING ERRCODE = 'insufficient_privilege';
-    -- Rows that a restore or logical replication copies keep their order.
-    ELSIF NEW.transaction_id <> __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id()) THEN
-        RETURN NULL;
     ELSIF NEW.is_requeued THEN
         NEW.is_requeued := false;
     -- A sink fires all deferred triggers just before its commit (connectors.md section 5).
@@ -280,24 +278,25 @@ BEGIN
     IF TG_RELID <> '__SCHEMA__.__PREFIX___kafka_outbox'::regclass THEN
         RAISE EXCEPTION 'trigger % on table % calls a function that is reserved for __PREFIX___kafka_outbox',
             TG_NAME, TG_RELID::regclass USING ERRCODE = 'insufficient_privilege';
-    ELSIF NEW.transaction_id = __SCHEMA__.__PREFIX___kafka_outbox_key(pg_current_xact_id()) THEN
-        INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_order (transaction_id, "position") VALUES (NEW.transaction_id, 0) ON CONFLICT DO NOTHING;
     END IF;
+    INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_order (transaction_id, "position") VALUES (NEW.transaction_id, 0) ON CONFLICT DO NOTHING;
     RETURN NULL;
 END
 $$;
 
 REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_position(), __SCHEMA__.__PREFIX___kafka_outbox_first_marker() FROM PUBLIC;
 
+-- Rows that a restore or logical replication copies keep their order. They must not even queue an event, which a subscription
+-- cannot fire from PostgreSQL 16 on.
 DROP TRIGGER IF EXISTS __PREFIX___kafka_outbox_position ON __SCHEMA__.__PREFIX___kafka_outbox;
 CREATE CONSTRAINT TRIGGER __PREFIX___kafka_outbox_position AFTER INSERT ON __SCHEMA__.__PREFIX___kafka_outbox DEFERRABLE INITIALLY DEFERRED
-    FOR EACH ROW WHEN (NEW.is_first) EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_first_marker();
+    FOR EACH ROW WHEN (NEW.is_first AND NEW.transaction_id::text::bigint = pg_current_xact_id()::text::bigint # {OUTBOX_KEY_BASE}) EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_first_marker();
 DROP TRIGGER IF EXISTS __PREFIX___kafka_outbox_position ON __SCHEMA__.__PREFIX___kafka_outbox_order_0;
 CREATE CONSTRAINT TRIGGER __PREFIX___kafka_outbox_position AFTER INSERT ON __SCHEMA__.__PREFIX___kafka_outbox_order_0 DEFERRABLE INITIALLY DEFERRED
-    FOR EACH ROW WHEN (NEW."position" <= 0 AND NEW.commit_order IS NULL) EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_position();
+    FOR EACH ROW WHEN (NEW."position" <= 0 AND NEW.commit_order IS NULL AND NEW.transaction_id::text::bigint = pg_current_xact_id()::text::bigint # {OUTBOX_KEY_BASE}) EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_position();
 DROP TRIGGER IF EXISTS __PREFIX___kafka_outbox_position ON __SCHEMA__.__PREFIX___kafka_outbox_order_1;
 CREATE CONSTRAINT TRIGGER __PREFIX___kafka_outbox_position AFTER INSERT ON __SCHEMA__.__PREFIX___kafka_outbox_order_1 DEFERRABLE INITIALLY DEFERRED
-    FOR EACH ROW WHEN (NEW."position" <= 0 AND NEW.commit_order IS NULL) EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_position();
+    FOR EACH ROW WHEN (NEW."position" <= 0 AND NEW.commit_order IS NULL AND NEW.transaction_id::text::bigint = pg_current_xact_id()::text::bigint # {OUTBOX_KEY_BASE}) EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_position();
 -- A trigger of a table that logical replication fills may send, too.
 ALTER TABLE __SCHEMA__.__PREFIX___kafka_outbox ENABLE ALWAYS TRIGGER __PREFIX___kafka_outbox_position;
 ALTER TABLE __SCHEMA__.__PREFIX___kafka_outbox_order_0 ENABLE ALWAYS TRIGGER __PREFIX___kafka_outbox_position;

@@ -5,7 +5,7 @@
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_key(transaction_id xid8)
 RETURNS xid8
 LANGUAGE sql STABLE AS $$
-    SELECT ($1::text::bigint # ((date_part('microseconds', pg_postmaster_start_time() AT TIME ZONE 'UTC')::bigint & 524287) << 44))::text::xid8
+    SELECT ($1::text::bigint # {OUTBOX_KEY_BASE})::text::xid8
 $$;
 
 -- step: the cursor
@@ -15,7 +15,7 @@ CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___kafka_outbox_state AS
 SELECT newest.number, server.old_prepared, keys.ended, keys.own, c.last_position, c.topic_ids, c.partition_ids, c.positions,
        c.first_ids, c.priorities, (keys.ended - coalesce(c.ended, '{}')) + CASE WHEN c.positions <> '{}' THEN '{}' ELSE
            '{[0,9223372036854775807)}' - int8multirange(int8range(server.base, server.base + ((1::bigint << 44) - 1))) END AS unordered
-  FROM (SELECT (date_part('microseconds', pg_postmaster_start_time() AT TIME ZONE 'UTC')::bigint & 524287) << 44 AS base,
+  FROM (SELECT {OUTBOX_KEY_BASE} AS base,
                pg_current_snapshot() AS snapshot, pg_current_xact_id_if_assigned()::text::bigint AS id,
                (SELECT count(*) FROM pg_prepared_xact() p WHERE p.prepared < pg_postmaster_start_time()) AS old_prepared OFFSET 0) server
  CROSS JOIN LATERAL (SELECT CASE WHEN id IS NULL THEN '{}' ELSE int8multirange(int8range(base + id, base + id + 1)) END AS own) this

@@ -139,7 +139,8 @@ BEGIN
     IF old.has_siblings THEN
         -- Changes nothing, but invalidates the cached plans that omit this table and contain the backdate token.
         ALTER TABLE ONLY __SCHEMA__.__PREFIX___message RESET (fillfactor);
-    ELSE
+    -- Only a foreign key requires this. It fails for a divided time partition whose tables lack the identity column.
+    ELSIF EXISTS (SELECT FROM pg_constraint k WHERE k.confrelid = '__SCHEMA__.__PREFIX___message'::regclass) THEN
         EXECUTE format('ALTER TABLE __SCHEMA__.__PREFIX___message DETACH PARTITION %s', old.time_partition);
     END IF;
     EXECUTE format('DROP TABLE %s', CASE WHEN old.has_siblings THEN $1 ELSE old.time_partition END);

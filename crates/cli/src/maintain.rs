@@ -62,6 +62,7 @@ pub(crate) async fn run(options: MaintainOptions) -> Result<(), Failure> {
     } else {
         let made = store.schema.ensure_time_partitions().await.map_err(Failure::failed)?;
         output::print(&migrate::describe_time_partitions(&made))?;
+        store.schema.divide_time_partitions(false).await.map_err(Failure::failed)?;
     }
     let applied = apply_retention(&store).await;
     if free_space {

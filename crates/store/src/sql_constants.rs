@@ -26,6 +26,10 @@ const STAGED_ARRAY_BYTES: usize = 32 * 1024 * 1024;
 const INDEX_PLANS: &str = "SET plan_cache_mode = force_generic_plan\nSET enable_indexscan = on\nSET enable_seqscan = off\n\
     SET enable_bitmapscan = off\nSET enable_sort = off\nSET enable_incremental_sort = off\nSET jit = off";
 
+/// The bits of a transaction's outbox key that come from the server's start time (storage.md D19).
+const OUTBOX_KEY_BASE: &str =
+    "((date_part('microseconds', pg_postmaster_start_time() AT TIME ZONE 'UTC')::bigint & 524287) << 44)";
+
 /// A regular expression for the default names of the topics that DataHub's Events API reads.
 const DATAHUB_EVENT_TOPICS: &str = "PlatformEvent_v1|MetadataChangeLog_(Versioned|Timeseries)_v1";
 
@@ -47,6 +51,7 @@ static CONSTANTS: LazyLock<HashMap<&str, String>> = LazyLock::new(|| {
         ("MAX_TOPIC_NAME_LENGTH", wire::MAX_TOPIC_NAME_LEN.to_string()),
         ("INTERNAL_TOPICS", internal_topics.join(", ")),
         ("ROW_PREFIX_LENGTH", ROW_PREFIX_LENGTH.to_string()),
+        ("OUTBOX_KEY_BASE", OUTBOX_KEY_BASE.to_owned()),
         ("INDEX_PLANS", INDEX_PLANS.to_owned()),
         ("STAGED_ARRAY_BYTES", STAGED_ARRAY_BYTES.to_string()),
         ("DATAHUB_EVENT_TOPICS", DATAHUB_EVENT_TOPICS.to_owned()),

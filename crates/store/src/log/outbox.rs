@@ -12,9 +12,6 @@ use crate::{
 
 /// Between two looks while something is sent.
 const TICK: Duration = Duration::from_millis(10);
-/// The same for a short time after an append.
-const FAST_TICK: Duration = Duration::from_millis(1);
-const FAST_FOR: Duration = Duration::from_millis(20);
 /// After a transaction that has sent something the next one is likely for so long.
 const BUSY: Duration = Duration::from_secs(30);
 /// What others that append to the same partitions wait for at most.
@@ -36,8 +33,7 @@ impl Log {
                 }
                 // Other partitions go on.
                 Ok(_) | Err(StoreError::Refused(_)) if busy_at.is_some_and(|at| at.elapsed() <= BUSY) => {
-                    let is_fast = busy_at.is_some_and(|at| at.elapsed() <= FAST_FOR);
-                    tokio::time::sleep(if is_fast { FAST_TICK } else { TICK }).await;
+                    tokio::time::sleep(TICK).await;
                 }
                 left => return left.map(drop),
             }

@@ -95,10 +95,23 @@ async fn the_statements_of_an_older_gateway_still_send_and_find_records() {
     let log = Log::create(&database, 1).await;
     let mut session = Session::new(&database).await;
     let send = "WITH this AS (SELECT q_kafka_outbox_key(pg_current_xact_id()) AS id), partitions AS ( \
-          INSERT INTO q_kafka_outbox_commit (transaction_id, topic_id, partition_id) SELECT id, 1, 0 FROM this ON CONFLICT DO NOTHING) \
+          INSERT INTO q_kafka_outbox_commit (transaction_id, topic_id, partition_id, priority) SELECT id, 1, 0, 5 FROM this ON CONFLICT DO NOTHING) \
         INSERT INTO q_kafka_outbox (transaction_id, topic_id, partition_id, value) SELECT id, 1, 0, 'old' FROM this";
     session.run(send).await;
     assert_eq!(session.text("SELECT DISTINCT topic_id, partition_id FROM q_kafka_outbox_commit").await, "1 0");
     empty(&log).await;
     assert_eq!(log.values(0).await, ["old"]);
+}
+
+/// A subscription cannot fire deferred triggers from PostgreSQL 16 on, and neither can a refresh of a materialized view.
+#[tokio::test]
+async fn copied_rows_queue_no_trigger_event() {
+    let database = TestDatabase::new().await;
+    let mut session = Session::new(&database).await;
+    let copy = "CREATE FUNCTION copy() RETURNS int LANGUAGE sql AS $$ \
+          INSERT INTO q_kafka_outbox (transaction_id, topic_id, partition_id) VALUES ('7', 1, 0); \
+          INSERT INTO q_kafka_outbox_order (transaction_id, position) VALUES ('7', 0) RETURNING 1 $$; \
+        CREATE MATERIALIZED VIEW restricted AS SELECT copy()";
+    session.run(copy).await;
+    assert_eq!(session.text("SELECT count(*) FROM q_kafka_outbox_order").await, "1");
 }

@@ -145,6 +145,27 @@ async fn two_years_leave_at_most_a_hundred_tables() {
     assert_eq!(rows(&mut session, "compacted").await, "1460");
 }
 
+/// From PostgreSQL 17 on, the identity column decides whether a table can be detached.
+#[tokio::test]
+async fn a_divided_time_partition_is_divided_again_and_dropped() {
+    let database = TestDatabase::new().await;
+    let mut session = Session::new(&database).await;
+    session.run(TOPICS).await;
+    for (topic, days) in [("two", 2), ("five", 5), ("ten", 10)] {
+        session
+            .run(&format!("SELECT q_create_topic('{topic}', 1, '{{\"retention.ms\": {}}}')", days * DAY * 1000))
+            .await;
+        database.store().schema.divide_time_partitions(false).await.unwrap();
+        session.run(&format!("SELECT q_send_text('{topic}', 'k', 'v')")).await;
+        session.drain_outbox().await;
+    }
+    let pieces = "SELECT count(*) FROM q_kafka_time_partitions() WHERE lower_at < now()";
+    assert_eq!(session.text(pieces).await, "3");
+    session.run("DELETE FROM q_topic").await;
+    clock(&database, 3 * DAY).await.retention.apply().await.complete().unwrap();
+    assert_eq!(session.text(pieces).await, "0");
+}
+
 #[tokio::test]
 async fn check_says_that_datahubs_tables_cannot_be_divided() {
     for (profile, warnings) in [(SchemaProfile::Lean, 0), (SchemaProfile::Datahub, 1)] {

@@ -53,6 +53,11 @@ async fn sending_and_receiving() {
 }
 
 #[tokio::test]
+async fn consuming_in_order() {
+    stays_constant("{}", &[ENQUEUE, DRAIN, "SELECT count(*) FROM q_consume('reader', 'log', 1)", ACK]).await;
+}
+
+#[tokio::test]
 async fn retries() {
     stays_constant("{}", &[ENQUEUE, DRAIN, NACK, ACK]).await;
 }
