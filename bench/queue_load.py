@@ -73,9 +73,9 @@ class AgedQueueLoad(QueueLoad):
 
     def warm_up(self, bench: "Bench", lanes: Iterable[Lane]) -> None:
         """A new topic has its layout after a few seconds (storage.md D15)."""
+        wait_for_sql(bench, self.gateway.database, "the layouts of the topics",
+                     "NOT EXISTS (SELECT FROM queue.metadata_queue_kafka_queue_stale_layouts())")
         warm_up(bench, lanes)
-        wait_for_sql(bench, self.gateway.database, "the layouts of the topics", """NOT EXISTS (
-            SELECT topic_id FROM queue.metadata_queue_kafka_queue EXCEPT SELECT topic_id FROM queue.metadata_queue_kafka_queue_layout)""")
 
     def measure(self, bench: "Bench", lane: str, prepared: dict[str, Lane]) -> dict[str, float]:
         return {**super().measure(bench, lane, prepared), "resident_mb": max(self.gateway.memory.samples) / 1e6}

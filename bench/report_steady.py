@@ -12,8 +12,9 @@ def sustained_section(run: Run, sizes: Sizes) -> list[str]:
     return [
         f"""One franz-go producer sends at a fixed rate to two consumer groups. One record in {PERMANENT_ONE_IN} goes to a topic that is
         kept forever, and the others expire after {sizes.steady_retention_seconds} seconds. That is less than a time partition, so
-        the gateway deletes rows individually, which is its most expensive case. Retention runs every {RETENTION_CHECK_SECONDS} seconds, autovacuum every
-        {AUTOVACUUM_SECONDS} and a checkpoint every {CHECKPOINT_SECONDS}. The database has {AGED_DAYS} days of history.""",
+        the gateway deletes rows individually, which is its most expensive case. Retention runs every {RETENTION_CHECK_SECONDS} seconds,
+        autovacuum every {AUTOVACUUM_SECONDS} and a checkpoint every {CHECKPOINT_SECONDS}. The database has
+        {AGED_DAYS} days of history.""",
         f"""A trial warms up for {sizes.steady_warm_up_seconds} seconds and measures for {sizes.steady_seconds}. It passes if the p99
         end-to-end latency is at most {sustained.MAX_P99_MS} ms, no group falls {sustained.MAX_LAG_SECONDS} seconds behind, and disk use
         grows by at most {sustained.MAX_DISK_GROWTH - 1:.0%}. A search bisects the rate to within

@@ -43,7 +43,7 @@ async fn stays_constant(configs: &str, statements: &[&str]) {
         costs.push(buffers(&mut session, statements).await);
     }
     assert!(costs[0].iter().zip(&costs[1]).all(|(first, last)| *last <= first * 3 / 2), "{costs:?}");
-    assert_eq!(session.text("SELECT ready + in_flight + dead + outbox FROM q_queues").await, "0");
+    assert_eq!(session.text("SELECT max(ready + in_flight + dead + outbox) FROM q_queues").await, "0");
 }
 
 #[tokio::test]
