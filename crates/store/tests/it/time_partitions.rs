@@ -67,7 +67,9 @@ async fn a_read_opens_only_the_time_partition_of_its_rows() {
         &format!(
             "CREATE ROLE {role} LOGIN PASSWORD 'secret'; GRANT USAGE ON SCHEMA queue TO {role}; \
              GRANT SELECT ON queue.metadata_queue_message, queue.metadata_queue_kafka_partition, \
-               queue.metadata_queue_kafka_transaction_partition TO {role}; \
+               queue.metadata_queue_kafka_transaction_partition, queue.metadata_queue_kafka_queue_layout TO {role}; \
+             SELECT queue.metadata_queue_kafka_queue_refresh_layouts( \
+               id, queue.metadata_queue_kafka_queue_token(), now() - interval '15 minutes') FROM queue.metadata_queue_topic; \
              GRANT EXECUTE ON FUNCTION queue.metadata_queue_kafka_recovery_epoch, queue.metadata_queue_kafka_recover TO {role}"
         ),
     )
@@ -85,7 +87,8 @@ async fn a_read_opens_only_the_time_partition_of_its_rows() {
     let lock = |tables: &[String]| format!("BEGIN; LOCK TABLE {}", tables.join(", "));
     for (place, offset) in [("at the tail", 125), ("in the middle", 43), ("at a boundary", 50), ("at the start", 0)] {
         let day = offset / 10;
-        let others = [&time_partitions[..day], &time_partitions[day + 1..]].concat();
+        // Just after midnight, the layout does not cover yesterday yet.
+        let others = [&time_partitions[..day.min(today - 1)], &time_partitions[day + 1..]].concat();
         run(&mut sql, &lock(&others)).await;
         let read = log.read(0, offset as i64, 1).await.unwrap_or_else(|error| panic!("{place}: {error}"));
         assert_eq!(read[0].offset, offset as i64, "{place}");

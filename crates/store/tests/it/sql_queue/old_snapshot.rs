@@ -98,5 +98,7 @@ async fn a_job_that_commits_after_its_run_time_is_sent() {
     }
     slow.run("COMMIT").await;
     upkeep.send_due_jobs().await.unwrap();
+    // On a slow machine, the job was already due when it was enqueued.
+    session.drain_outbox().await;
     assert_eq!(session.receive(9).await.len(), 1);
 }
