@@ -112,14 +112,15 @@ class ReportTest(unittest.TestCase):
         for version, has_caveat in (("0.37.2", True), ("1.0", False)):
             self.assertEqual("instructions" in page({"connectors": {**self.results["connectors"], "version": version}}), has_caveat)
 
-    def test_job_ratios_compare_equal_call_sizes_and_the_whole_path_has_no_target(self):
+    def test_job_ratios_compare_equal_call_sizes(self):
         rates = {"plain, 100": 1_000, "plain, 1": 100, "priorities, 100": 900, "other-keys, 100": 400, "hot-key, 1": 60}
-        path = {"gateway, single": [{"records_per_s": 7}], "River, single": [{"records_per_s": 9}]}
+        path = {"gateway, single": [{"records_per_s": 7}], "River, single": [{"records_per_s": 9}],
+                "pgmq, single": [{"records_per_s": 14}]}
         run = {**self.results["sql-queue"], "resident_mb": 50, "extra": {"time_partitions": 95, "other_keys_per_s": 300}}
         results = {"job-features": {**run, "lanes": {lane: [{"records_per_s": rate}] for lane, rate in rates.items()}},
                    "job-path": {**run, "lanes": path}}
         rows = [line.strip("| ").split(" | ") for line in target_table(results).splitlines() if "per call" in line]
-        self.assertEqual([(row[2], row[-1]) for row in rows], [("0.9 ×", "yes"), ("0.4 ×", "NO"), ("0.6 ×", "yes"), ("7 jobs/s", "–")])
+        self.assertEqual([(row[2], row[-1]) for row in rows], [("0.9 ×", "yes"), ("0.4 ×", "NO"), ("0.6 ×", "yes"), ("0.5 ×", "NO")])
         for expected in ("| priorities 0.90; one hot key (one per call) 0.60 |", ") | – | 9 | – | – |"):
             self.assertIn(expected, page(results))
 
