@@ -53,9 +53,7 @@ $$;
 -- Like create_topic, it does not lock kafka_config.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___configure_topic(topic text, configs jsonb)
 RETURNS jsonb
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 DECLARE
     stored __SCHEMA__.__PREFIX___topic;
     own    jsonb;
@@ -83,8 +81,6 @@ BEGIN
     RETURN __SCHEMA__.__PREFIX___kafka_own_topic_configs(stored);
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___configure_topic FROM PUBLIC;
 
 -- step: authorizing a change to a whole group
 -- The change affects every topic that the group uses as a queue.
@@ -152,9 +148,7 @@ $$;
 -- The row group-limits has the options of the gateway that started last, if they differ from their defaults.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___configure_group(consumer_group text, configs jsonb)
 RETURNS jsonb
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 DECLARE
     limits    CONSTANT jsonb := (SELECT c.configs FROM __SCHEMA__.__PREFIX___kafka_config c WHERE c.resource_type = 'group-limits' AND c.resource_name = '');
     previous  jsonb;
@@ -194,8 +188,6 @@ BEGIN
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___configure_group FROM PUBLIC;
-
 -- step: changing the paused topics of a group
 -- Also called by the console. A NULL topic stands for all topics. The group's other settings are not validated, so that none of them
 -- can prevent a pause.
@@ -234,23 +226,15 @@ $$;
 -- step: pause
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___pause(consumer_group text, topic text DEFAULT NULL)
 RETURNS boolean
-LANGUAGE sql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
     SELECT CASE WHEN $2 IS NULL THEN __SCHEMA__.__PREFIX___kafka_authorize_group($1) ELSE __SCHEMA__.__PREFIX___kafka_authorize($1, $2) END;
     SELECT __SCHEMA__.__PREFIX___kafka_set_paused($1, $2, true)
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___pause FROM PUBLIC;
-
 -- step: resume
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___resume(consumer_group text, topic text DEFAULT NULL)
 RETURNS boolean
-LANGUAGE sql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
     SELECT CASE WHEN $2 IS NULL THEN __SCHEMA__.__PREFIX___kafka_authorize_group($1) ELSE __SCHEMA__.__PREFIX___kafka_authorize($1, $2) END;
     SELECT __SCHEMA__.__PREFIX___kafka_set_paused($1, $2, false)
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___resume FROM PUBLIC;

@@ -115,19 +115,9 @@ BEGIN
 END
 $$;
 
--- Earlier releases had no formats. Their function still works, and is kept if another object depends on it.
-DO $$
-DECLARE
-    types CONSTANT text := 'text, regclass' || repeat(', text', 9);
-BEGIN
-    PERFORM __SCHEMA__.__PREFIX___kafka_replace_function('sink', types, types || repeat(', text', 4) || ', jsonb, boolean');
-    BEGIN
-        EXECUTE format('DROP FUNCTION IF EXISTS __SCHEMA__.__PREFIX___sink_v1(%s)', types);
-    EXCEPTION WHEN dependent_objects_still_exist THEN
-        NULL;
-    END;
-END
-$$;
+-- Earlier releases had no formats.
+SELECT __SCHEMA__.__PREFIX___kafka_replace_function('sink', 'text, regclass' || repeat(', text', 9), 'text, regclass' || repeat(', text', 13) || ', jsonb, boolean');
+SELECT __SCHEMA__.__PREFIX___kafka_drop_replaced('sink_v1(text, regclass' || repeat(', text', 9) || ')', NULL);
 
 -- step: locking a connector for a command
 -- Waits for the batch in progress, and keeps batches that were read earlier from committing.
@@ -150,9 +140,7 @@ $$;
 -- step: pause_connector
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___pause_connector(name text)
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 DECLARE
     connector CONSTANT __SCHEMA__.__PREFIX___kafka_connector := __SCHEMA__.__PREFIX___kafka_lock_connector(name);
 BEGIN
@@ -161,14 +149,10 @@ BEGIN
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___pause_connector FROM PUBLIC;
-
 -- step: resume_connector
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___resume_connector(name text, skip_failed boolean DEFAULT false)
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 DECLARE
     connector CONSTANT __SCHEMA__.__PREFIX___kafka_connector := __SCHEMA__.__PREFIX___kafka_lock_connector(name);
     is_skipped boolean;
@@ -192,15 +176,10 @@ BEGIN
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___resume_connector FROM PUBLIC;
-
 -- step: resync
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___resync(name text, dry_run boolean DEFAULT false)
 RETURNS void
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 DECLARE
     connector CONSTANT __SCHEMA__.__PREFIX___kafka_connector := __SCHEMA__.__PREFIX___kafka_lock_connector(name);
     captures  CONSTANT __SCHEMA__.__PREFIX___kafka_connector[] := ARRAY(SELECT c FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.kind = 'capture' AND c.topic = connector.topic);
@@ -231,14 +210,11 @@ BEGIN
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___resync FROM PUBLIC;
-
 -- step: remove_connector
 -- Returns false if a gateway has yet to publish the last changes, after which it calls this function again.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___remove_connector(name text, discard_backlog boolean DEFAULT false)
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT}
 SET client_min_messages = warning
 AS $$
 DECLARE
@@ -261,20 +237,5 @@ BEGIN
     DELETE FROM __SCHEMA__.__PREFIX___consumer_registration r WHERE r.consumer_group = connector.name AND r.topic_id = connector.topic_id;
     DELETE FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.id = connector.id;
     RETURN true;
-END
-$$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___remove_connector FROM PUBLIC;
-
--- step: privileges of existing gateway roles
-DO $$
-DECLARE
-    gateway regrole;
-BEGIN
-    FOR gateway IN SELECT a.grantee FROM pg_class c, aclexplode(c.relacl) a
-                    WHERE c.oid = '__SCHEMA__.__PREFIX___kafka_cluster'::regclass AND a.privilege_type = 'UPDATE' AND a.grantee NOT IN (0, c.relowner)
-                    UNION SELECT member FROM pg_auth_members WHERE roleid = 'pg_write_all_data'::regrole LOOP
-        EXECUTE format('GRANT EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___pause_connector, __SCHEMA__.__PREFIX___resume_connector, __SCHEMA__.__PREFIX___remove_connector, __SCHEMA__.__PREFIX___resync TO %s', gateway);
-    END LOOP;
 END
 $$;

@@ -5,9 +5,7 @@
 -- caller's transaction may stay open and would block all other topic creation.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___create_topic(topic text, partitions int DEFAULT NULL, configs jsonb DEFAULT NULL)
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 DECLARE
     options   CONSTANT jsonb := (SELECT c.configs FROM __SCHEMA__.__PREFIX___kafka_config c WHERE c.resource_type = 'topic-static');
     defaults  CONSTANT jsonb := __SCHEMA__.__PREFIX___kafka_topic_defaults();
@@ -24,7 +22,12 @@ BEGIN
         RAISE EXCEPTION 'partitions must be from 1 to {MAX_PARTITIONS}, not %', partitions USING ERRCODE = 'invalid_parameter_value';
     END IF;
     PERFORM __SCHEMA__.__PREFIX___kafka_authorize(NULL, topic);
-    own := __SCHEMA__.__PREFIX___kafka_validate_topic_configs(configs);
+    IF jsonb_typeof(configs) NOT IN ('object', 'null') THEN
+        RAISE EXCEPTION 'configs must be a JSON object or null, not a JSON %', jsonb_typeof(configs)
+            USING ERRCODE = 'invalid_parameter_value', HINT = 'For example: {"retention.ms": 3600000}.';
+    END IF;
+    SELECT coalesce(jsonb_object_agg(c.key, __SCHEMA__.__PREFIX___kafka_validate_topic_config(c.key, c.value)), '{}') INTO own FROM jsonb_each(nullif(configs, 'null')) c;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_topic_configs(own);
 
     IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___topic t WHERE t.topic_name = $1) THEN
         RETURN false;
@@ -65,5 +68,3 @@ BEGIN
     RETURN true;
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___create_topic(text, int, jsonb) FROM PUBLIC;

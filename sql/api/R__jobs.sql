@@ -29,11 +29,7 @@ $$;
 -- key's position as blocked. Every caller claims in the same order, so gateways do not deadlock.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_claim_record_keys(topic_ids bigint[], key_hashes bytea[], windows_ms bigint[],
     OUT duplicates int[], OUT blocked int)
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_seqscan = off
-SET jit = off
+LANGUAGE plpgsql VOLATILE {INDEX_SCANS}
 SET lock_timeout = '20ms'
 AS $$
 DECLARE
@@ -72,18 +68,14 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___enqueue_many(topic text, "values" jsonb[], keys text[] DEFAULT NULL, run_times timestamptz[] DEFAULT NULL,
     priorities int[] DEFAULT NULL, unique_keys text[] DEFAULT NULL, unique_for interval DEFAULT NULL)
 RETURNS TABLE (id bigint, is_duplicate boolean)
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_seqscan = off
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {INDEX_SCANS} AS $$
 DECLARE
     jobs     CONSTANT int := coalesce(cardinality($2), 0);
     payloads bytea[] := ARRAY(SELECT convert_to(unnest($2)::text, 'UTF8'));
     -- The header with the job's ID has at most 35 bytes.
     target   CONSTANT record := __SCHEMA__.__PREFIX___kafka_validate_send($1, keys, payloads, NULL, NULL, priorities, NULL, 35);
     ids      bigint[];
+    new_ids  bigint[];
     holders  bigint[];
     claim    record;
 BEGIN
@@ -117,20 +109,15 @@ BEGIN
                 ids[claim.number], unique_for IS NULL, claim.hash));
         END LOOP;
     END IF;
-    IF holders = ids THEN
-        PERFORM __SCHEMA__.__PREFIX___kafka_stage(target.topic_id, payloads, keys, priorities => priorities, job_ids => ids, run_times => run_times,
-            partition_count => target.partition_count, partitioner => target.partitioner);
-    ELSE
-        PERFORM __SCHEMA__.__PREFIX___kafka_stage(target.topic_id, array_agg(j.value), array_agg(j.key), priorities => array_agg(j.priority),
-                    job_ids => array_agg(j.job_id), run_times => array_agg(j.run_at))
-           FROM unnest(payloads, keys, priorities, ids, run_times, holders) j(value, key, priority, job_id, run_at, holder)
-          WHERE j.holder = j.job_id HAVING count(*) > 0;
+    IF holders <> ids THEN
+        SELECT array_agg(j.value), array_agg(j.key), array_agg(j.priority), array_agg(j.job_id), array_agg(j.run_at) INTO payloads, keys, priorities, new_ids, run_times
+          FROM unnest(payloads, keys, priorities, ids, run_times, holders) j(value, key, priority, job_id, run_at, holder) WHERE j.holder = j.job_id;
     END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_stage(target.topic_id, payloads, keys, priorities => priorities, job_ids => coalesce(new_ids, ids), run_times => run_times,
+        partition_count => target.partition_count, partitioner => target.partitioner) WHERE payloads IS NOT NULL;
     RETURN QUERY SELECT j.holder, j.holder <> j.job_id FROM (SELECT unnest(holders) AS holder, unnest(ids) AS job_id) j;
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___enqueue_many FROM PUBLIC;
 
 -- step: enqueue
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___enqueue(topic text, value jsonb, key text DEFAULT NULL, run_at timestamptz DEFAULT NULL,
@@ -144,8 +131,6 @@ BEGIN
         nullif(ARRAY[unique_key], '{NULL}'), unique_for) j);
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___enqueue FROM PUBLIC;
 
 -- step: the waiting row of a record that the queue has never delivered
 -- A row of records without a key comes from one scan of at most 2,000 rows.
@@ -264,6 +249,7 @@ BEGIN
         location := coalesce(
             (SELECT concat('job', j.ctid, j.xmin) FROM __SCHEMA__.__PREFIX___kafka_job j WHERE j.id = $1),
             (SELECT concat('outbox', o.ctid, o.xmin) FROM __SCHEMA__.__PREFIX___kafka_outbox o WHERE o.job_id = $1 LIMIT 1),
+            (SELECT concat(m.tableoid, m.ctid, m.xmin) FROM __SCHEMA__.__PREFIX___message m WHERE m.id = $1 AND m.enqueued_at >= __SCHEMA__.__PREFIX___kafka_queue_recent_start() LIMIT 1),
             (SELECT concat(m.tableoid, m.ctid, m.xmin) FROM __SCHEMA__.__PREFIX___message m WHERE m.id = $1 LIMIT 1));
         EXIT WHEN location IS NULL OR location = previous;
         previous := location;
@@ -278,10 +264,7 @@ $$;
 -- Also called by the console. A NULL run_at cancels the job. Returns the ID of its topic, or NULL if the job was not withdrawn.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_move_job(id bigint, run_at timestamptz)
 RETURNS bigint
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 DECLARE
     job __SCHEMA__.__PREFIX___kafka_job;
 BEGIN
@@ -303,30 +286,22 @@ $$;
 -- step: cancel
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___cancel(id bigint)
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 BEGIN
     RETURN __SCHEMA__.__PREFIX___kafka_move_job(id, NULL) IS NOT NULL;
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___cancel FROM PUBLIC;
-
 -- step: reschedule
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___reschedule(id bigint, run_at timestamptz)
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 BEGIN
     -- NULL would cancel the job.
     PERFORM __SCHEMA__.__PREFIX___kafka_check_run_at(run_at);
     RETURN __SCHEMA__.__PREFIX___kafka_move_job(id, run_at) IS NOT NULL;
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___reschedule FROM PUBLIC;
 
 -- step: moving due jobs to the outbox
 -- Each topic's first max_jobs by run time, and the jobs without a key among the first max_jobs of its most urgent due priority. Also
@@ -335,10 +310,7 @@ REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___reschedule FROM PUBLIC;
 DROP FUNCTION IF EXISTS __SCHEMA__.__PREFIX___kafka_send_due_jobs(int);
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_send_due_jobs(max_jobs int, after timestamptz DEFAULT '-infinity')
 RETURNS bigint
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 DECLARE
     at        CONSTANT timestamptz := clock_timestamp();
     lane      record;

@@ -68,10 +68,7 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_list_jobs(grp text, topic bigint, wanted text, max_records int)
 RETURNS TABLE (id bigint, state text, "partition" int, "offset" bigint, key bytea, value bytea, headers jsonb, priority int, attempts int,
     run_at timestamptz, locked_until timestamptz, last_error text)
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql STABLE {INDEX_PLANS} AS $$
 #variable_conflict use_column
 DECLARE
     at     CONSTANT timestamptz := statement_timestamp();
@@ -142,14 +139,9 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___jobs(consumer_group text, topic text, state text DEFAULT NULL, max_records int DEFAULT 100)
 RETURNS TABLE (id bigint, state text, "partition" int, "offset" bigint, key bytea, value bytea, headers jsonb, priority int, attempts int,
     run_at timestamptz, locked_until timestamptz, last_error text)
-LANGUAGE sql STABLE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE sql STABLE SECURITY DEFINER {NO_JIT} AS $$
     WITH checked AS MATERIALIZED (SELECT __SCHEMA__.__PREFIX___kafka_check_list_jobs($1, $2, $3, $4) AS topic_id)
     SELECT j.* FROM checked c, unnest(CASE WHEN $3 IS NULL THEN '{running,ready,delayed,outbox}' ELSE ARRAY[$3] END) s(state), LATERAL (
            SELECT * FROM __SCHEMA__.__PREFIX___kafka_list_jobs($1, c.topic_id, s.state, $4) j
             ORDER BY CASE s.state WHEN 'delayed' THEN j.run_at END, j.locked_until, j.state DESC, j.priority, j.run_at, j."offset" LIMIT $4) j
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___jobs FROM PUBLIC;

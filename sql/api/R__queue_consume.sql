@@ -37,10 +37,7 @@ $$;
 -- step: consume
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___consume(consumer_group text, topic text, max_records int DEFAULT 100)
 RETURNS TABLE ("partition" int, "offset" bigint, "timestamp" timestamptz, key bytea, value bytea, headers jsonb)
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {INDEX_PLANS} AS $$
 DECLARE
     source __SCHEMA__.__PREFIX___topic;
     p      int;
@@ -75,5 +72,3 @@ BEGIN
     END LOOP;
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___consume FROM PUBLIC;

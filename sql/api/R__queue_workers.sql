@@ -32,10 +32,7 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___receive(
     consumer_group text, topic text, max_records int DEFAULT 1, visibility_timeout interval DEFAULT '30 seconds')
 RETURNS TABLE (receipt text, "partition" int, "offset" bigint, key bytea, value bytea, headers jsonb, priority int, delivery_count int)
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {INDEX_PLANS} AS $$
 #variable_conflict use_column
 DECLARE
     source     record;
@@ -104,7 +101,7 @@ BEGIN
             ELSIF max_records = 1 THEN
                 SELECT r.seq - 1, r.key, r.value, r.headers, 5, 1 INTO "offset", key, value, headers, priority, delivery_count
                   FROM __SCHEMA__.__PREFIX___kafka_queue_plain_records(target.id, "partition", state.after_seq, 1) r WHERE r.is_plain;
-                receipt := CASE WHEN FOUND THEN __SCHEMA__.__PREFIX___kafka_queue_fast_take(consumer_group, target.id, "partition", state, "offset" + 1, visibility_timeout, NULL) || "offset" + 1 END;
+                receipt := CASE WHEN FOUND THEN __SCHEMA__.__PREFIX___kafka_queue_fast_take(consumer_group, target.id, "partition", state, "offset" + 1, visibility_timeout, NULL, NULL, NULL) || "offset" + 1 END;
                 IF receipt IS NOT NULL THEN
                     RETURN NEXT;
                     RETURN;
@@ -116,7 +113,7 @@ BEGIN
                     SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_plain_records(target.id, "partition", state.after_seq, max_records)
                 ), delivered AS MATERIALIZED (
                     SELECT CASE WHEN bool_and(r.is_plain) AND max(r.seq) = state.after_seq + count(*)
-                                THEN __SCHEMA__.__PREFIX___kafka_queue_fast_take($1, target.id, "partition", state, max(r.seq), $4, NULL) END AS prefix
+                                THEN __SCHEMA__.__PREFIX___kafka_queue_fast_take($1, target.id, "partition", state, max(r.seq), $4, NULL, NULL, NULL) END AS prefix
                       FROM records r
                 )
                 SELECT d.prefix || r.seq, "partition", r.seq - 1, r.key, r.value, r.headers, 5, 1 FROM delivered d, records r WHERE d.prefix IS NOT NULL;
@@ -169,8 +166,6 @@ BEGIN
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___receive FROM PUBLIC;
-
 -- step: parsing receipts
 -- One row per delivery, in a fixed order so that concurrent calls cannot deadlock. Some drivers send an array as text.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt anycompatible)
@@ -212,16 +207,27 @@ BEGIN
 END
 $$;
 
--- step: accepting any receipts
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_accept(receipt anycompatible)
+-- step: applying a worker's action to any receipts
+-- action is "accept", "reject", "extend", or a cause of kafka_queue_release. Returns the number of records.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_apply(receipt anycompatible, action text, delay interval, reason text)
 RETURNS int
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
-    parsed  record;
-    records int := 0;
+    parsed   record;
+    delivery __SCHEMA__.__PREFIX___kafka_queue_delivery;
+    records  int := 0;
 BEGIN
     FOR parsed IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt) LOOP
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_settle(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs);
+        IF action = 'extend' THEN
+            PERFORM __SCHEMA__.__PREFIX___kafka_queue_extend(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs, clock_timestamp() + delay);
+        ELSE
+            delivery := __SCHEMA__.__PREFIX___kafka_queue_settle(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs);
+        END IF;
+        IF action = 'reject' THEN
+            PERFORM __SCHEMA__.__PREFIX___kafka_queue_make_dead(delivery, parsed.seqs, coalesce(left(reason, 10000), 'The worker rejected the record.'));
+        ELSIF action IN ('failure', 'snooze') THEN
+            PERFORM __SCHEMA__.__PREFIX___kafka_queue_release(delivery, parsed.seqs, delay, action, left(reason, 10000));
+        END IF;
         records := records + __SCHEMA__.__PREFIX___kafka_queue_size(parsed.seqs);
     END LOOP;
     RETURN records;
@@ -232,10 +238,7 @@ $$;
 -- anycompatible accepts text and text[] in one function, so that GRANT needs no argument list.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___ack(receipt anycompatible)
 RETURNS int
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {INDEX_PLANS} AS $$
 DECLARE
     receipts text[];
     prefix   text;
@@ -277,116 +280,53 @@ BEGIN
         END IF;
     END LOOP;
     IF done = 0 THEN
-        RETURN __SCHEMA__.__PREFIX___kafka_queue_accept(receipt);
+        RETURN __SCHEMA__.__PREFIX___kafka_queue_apply(receipt, 'accept', NULL, NULL);
     END IF;
     -- A receipt that is repeated counts once.
-    RETURN done + __SCHEMA__.__PREFIX___kafka_queue_accept(ARRAY(SELECT unnest(receipts[done + 1:]) EXCEPT SELECT unnest(receipts[:done])));
+    RETURN done + __SCHEMA__.__PREFIX___kafka_queue_apply(ARRAY(SELECT unnest(receipts[done + 1:]) EXCEPT SELECT unnest(receipts[:done])), 'accept', NULL, NULL);
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___ack FROM PUBLIC;
 
 -- step: nack
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___nack(receipt anycompatible, delay interval DEFAULT NULL, reason text DEFAULT NULL)
 RETURNS int
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
-DECLARE
-    parsed  record;
-    records int := 0;
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {INDEX_PLANS} AS $$
 BEGIN
     PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_interval('delay', coalesce(delay, '0'), '0');
-    FOR parsed IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt) LOOP
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_release(__SCHEMA__.__PREFIX___kafka_queue_settle(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs), parsed.seqs, delay,
-            'failure', left(reason, 10000));
-        records := records + __SCHEMA__.__PREFIX___kafka_queue_size(parsed.seqs);
-    END LOOP;
-    RETURN records;
+    RETURN __SCHEMA__.__PREFIX___kafka_queue_apply(receipt, 'failure', delay, reason);
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___nack(anycompatible, interval, text) FROM PUBLIC;
 
 SELECT __SCHEMA__.__PREFIX___kafka_replace_function('nack', 'anycompatible, interval', 'anycompatible, interval, text');
 
 -- step: removing the nack that had no reason (brief SHARE lock on kafka_queue_waiting, if it exists)
--- It is kept if an object of the user depends on it.
-DO $$
-BEGIN
-    IF to_regprocedure('__SCHEMA__.__PREFIX___nack_v1(anycompatible, interval)') IS NOT NULL THEN
-        -- Waits for running calls, which would fail if their function disappeared.
-        LOCK TABLE __SCHEMA__.__PREFIX___kafka_queue_waiting IN SHARE MODE;
-        DROP FUNCTION __SCHEMA__.__PREFIX___nack_v1(anycompatible, interval);
-    END IF;
-EXCEPTION WHEN dependent_objects_still_exist THEN
-    NULL;
-END
-$$;
+SELECT __SCHEMA__.__PREFIX___kafka_drop_replaced('nack_v1(anycompatible, interval)', '__SCHEMA__.__PREFIX___kafka_queue_waiting');
 
 -- step: snooze
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___snooze(receipt anycompatible, delay interval)
 RETURNS int
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
-DECLARE
-    parsed  record;
-    records int := 0;
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {INDEX_PLANS} AS $$
 BEGIN
     PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_interval('delay', delay, '0');
-    FOR parsed IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt) LOOP
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_release(__SCHEMA__.__PREFIX___kafka_queue_settle(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs), parsed.seqs, delay, 'snooze', NULL);
-        records := records + __SCHEMA__.__PREFIX___kafka_queue_size(parsed.seqs);
-    END LOOP;
-    RETURN records;
+    RETURN __SCHEMA__.__PREFIX___kafka_queue_apply(receipt, 'snooze', delay, NULL);
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___snooze FROM PUBLIC;
 
 -- step: reject
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___reject(receipt anycompatible, reason text DEFAULT NULL)
 RETURNS int
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
-DECLARE
-    parsed  record;
-    records int := 0;
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {INDEX_PLANS} AS $$
 BEGIN
-    FOR parsed IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt) LOOP
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_make_dead(__SCHEMA__.__PREFIX___kafka_queue_settle(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs), parsed.seqs,
-            coalesce(left(reason, 10000), 'The worker rejected the record.'));
-        records := records + __SCHEMA__.__PREFIX___kafka_queue_size(parsed.seqs);
-    END LOOP;
-    RETURN records;
+    RETURN __SCHEMA__.__PREFIX___kafka_queue_apply(receipt, 'reject', NULL, reason);
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___reject FROM PUBLIC;
 
 -- step: extend
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___extend(receipt anycompatible, visibility_timeout interval)
 RETURNS int
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
-DECLARE
-    parsed  record;
-    records int := 0;
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {INDEX_PLANS} AS $$
 BEGIN
     PERFORM __SCHEMA__.__PREFIX___kafka_queue_check_interval('visibility_timeout', visibility_timeout, '1 microsecond');
-    FOR parsed IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_parse_receipts(receipt) LOOP
-        PERFORM __SCHEMA__.__PREFIX___kafka_queue_extend(parsed.queue_id, parsed.delivery_id, parsed.location, parsed.seqs, clock_timestamp() + visibility_timeout);
-        records := records + __SCHEMA__.__PREFIX___kafka_queue_size(parsed.seqs);
-    END LOOP;
-    RETURN records;
+    RETURN __SCHEMA__.__PREFIX___kafka_queue_apply(receipt, 'extend', visibility_timeout, NULL);
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___extend FROM PUBLIC;

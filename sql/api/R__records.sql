@@ -8,14 +8,7 @@
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___records(
     topic text, partition int, from_offset bigint DEFAULT 0, max int DEFAULT 100)
 RETURNS TABLE ("offset" bigint, "timestamp" timestamptz, key bytea, value bytea, headers jsonb, codec text)
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_sort = off
-SET jit = off
-AS $$
+LANGUAGE plpgsql STABLE {INDEX_PLANS} AS $$
 #variable_conflict use_column
 DECLARE
     first_seq bigint;

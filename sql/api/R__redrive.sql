@@ -36,10 +36,8 @@ $$;
 -- step: counting the selected dead records
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_redrive_count(grp text, topic bigint, letter_topic bigint, dead_before timestamptz,
     OUT in_log bigint, OUT expired bigint)
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql STABLE {NO_JIT}
 SET plan_cache_mode = force_generic_plan
-SET jit = off
 AS $$
 BEGIN
     SELECT count(*) FILTER (WHERE r.is_in_log), count(*) FILTER (WHERE NOT r.is_in_log) INTO in_log, expired
@@ -110,13 +108,7 @@ $$;
 -- step: counting the expired dead records that have a copy
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_redrive_count_copies(grp text, topic bigint, letter_topic bigint, dead_before timestamptz)
 RETURNS bigint
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET jit = off
-AS $$
+LANGUAGE sql STABLE {INDEX_SCANS} AS $$
     SELECT count(DISTINCT (c.queue_id, c.seq))
       FROM __SCHEMA__.__PREFIX___kafka_redrive_letter_logs($1, $2, $3, $4) log, generate_series(log.first_seq, log.end_seq - 1, 1000) chunk(seq),
            __SCHEMA__.__PREFIX___kafka_redrive_copies($1, $2, log.topic_id, $4, log.partition_id, int8range(chunk.seq, least(chunk.seq + 1000, log.end_seq))) c
@@ -152,13 +144,7 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_redrive_batch(
     grp text, topic bigint, letter_topic bigint, dead_before timestamptz, max_records bigint, INOUT progress bigint[],
     OUT requeued bigint, OUT republished bigint)
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_SCANS} AS $$
 DECLARE
     batch_size CONSTANT int := 1000;
     seqs       bigint[];
@@ -206,13 +192,7 @@ $$;
 -- step: redriving dead records in the caller's transaction
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_redrive(consumer_group text, topic text, max_records bigint)
 RETURNS TABLE (source_group text, source_topic text, requeued bigint, republished bigint, unrecoverable bigint)
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_SCANS} AS $$
 DECLARE
     dead_before CONSTANT timestamptz := clock_timestamp();
     remaining   bigint := coalesce(max_records, 9223372036854775807);
@@ -258,10 +238,6 @@ $$;
 -- PL/pgSQL does not allow a result column with the name of a parameter.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___redrive(consumer_group text, topic text DEFAULT NULL, max_records bigint DEFAULT NULL)
 RETURNS TABLE (consumer_group text, topic text, requeued bigint, republished bigint, unrecoverable bigint)
-LANGUAGE sql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
     SELECT * FROM __SCHEMA__.__PREFIX___kafka_redrive($1, $2, $3)
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___redrive(text, text, bigint) FROM PUBLIC;

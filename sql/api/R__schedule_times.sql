@@ -132,10 +132,7 @@ $$;
 -- falls on a given day of the week at least every 40 years.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_correct_tick(cron text, time_zone text, tick bigint)
 RETURNS bigint
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE {NO_JIT} AS $$
 DECLARE
     fields   CONSTANT text[] := __SCHEMA__.__PREFIX___kafka_cron_fields(cron);
     days     int[];

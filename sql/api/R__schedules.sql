@@ -13,10 +13,7 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___schedule(name text, cron text, topic text, value jsonb, time_zone text DEFAULT 'UTC',
     key text DEFAULT NULL, priority int DEFAULT NULL)
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 DECLARE
     wanted __SCHEMA__.__PREFIX___kafka_schedule := ROW(name, cron, time_zone, topic, key, value, coalesce(priority, {DEFAULT_PRIORITY}), clock_timestamp(), false,
         NULL::timestamptz, NULL::text, true);
@@ -60,15 +57,10 @@ BEGIN
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___schedule FROM PUBLIC;
-
 -- step: unschedule
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___unschedule(name text)
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 DECLARE
     topic_name text;
     location   tid;
@@ -89,8 +81,6 @@ BEGIN
     RETURN topic_name IS NOT NULL;
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___unschedule FROM PUBLIC;
 
 -- step: sending the due tick of a schedule and storing the next one
 -- version is the xmin of the row from which the gateway has calculated next_tick, a Unix time. If it could not, failure is the reason.

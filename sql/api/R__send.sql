@@ -23,8 +23,6 @@ BEGIN
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___send_batch(text, text[], bytea[], jsonb, int, int, interval) FROM PUBLIC;
-
 -- step: sending a record
 -- send has its owner's privileges, so a role needs only EXECUTE on it. send_text and send_json encode the value as UTF-8 and
 -- run with the caller's privileges, so the grant on send controls all three functions.
@@ -39,8 +37,6 @@ BEGIN
     PERFORM __SCHEMA__.__PREFIX___send_batch($1, ARRAY[$2], ARRAY[$3], $4, $5, $6, $7);
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___send(text, text, bytea, jsonb, int, int, interval) FROM PUBLIC;
 
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___send_text(
     topic text, key text, value text, headers jsonb DEFAULT NULL, "partition" int DEFAULT NULL,
@@ -83,20 +79,16 @@ BEGIN
           FROM (VALUES ('send', 'bytea'), ('send_text', 'text'), ('send_json', 'jsonb')) f(name, type)
           JOIN pg_proc p ON p.oid = to_regprocedure(format('__SCHEMA__.__PREFIX___%s_v1(text, text, %s, jsonb, int)', f.name, f.type))
     LOOP
-        -- Waits for running statements that send records, which would fail if their function disappeared.
-        LOCK TABLE __SCHEMA__.__PREFIX___kafka_outbox IN SHARE MODE;
         -- The migration grants every new function without SECURITY DEFINER to PUBLIC.
         IF NOT replaced.allows_public THEN
             EXECUTE format('REVOKE EXECUTE ON FUNCTION %s FROM PUBLIC', replaced.new);
         END IF;
-        BEGIN
-            EXECUTE format('DROP FUNCTION %s', replaced.old);
-        EXCEPTION WHEN dependent_objects_still_exist THEN
+        IF NOT __SCHEMA__.__PREFIX___kafka_drop_replaced(format('%s_v1(text, text, %s, jsonb, int)', replaced.name, replaced.type), '__SCHEMA__.__PREFIX___kafka_outbox') THEN
             EXECUTE format('CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___%s_v1(topic text, key text, value %s, '
                 'headers jsonb DEFAULT NULL, "partition" int DEFAULT NULL) RETURNS void LANGUAGE sql VOLATILE AS %L',
                 replaced.name, replaced.type, format('SELECT __SCHEMA__.__PREFIX___%s($1, $2, $3, $4, $5)', replaced.name));
             EXECUTE format('GRANT EXECUTE ON FUNCTION %s TO PUBLIC', replaced.old);
-        END;
+        END IF;
     END LOOP;
 END
 $$;

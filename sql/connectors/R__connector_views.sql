@@ -12,7 +12,7 @@ SELECT c.id, t.oid AS table_id, format('%I.%I', coalesce(n.nspname, c.table_sche
             WHEN t.relrowsecurity AND (t.relforcerowsecurity OR NOT pg_has_role(f.proowner, t.relowner, 'USAGE'))
                  AND NOT (SELECT r.rolsuper OR r.rolbypassrls FROM pg_roles r WHERE r.oid = f.proowner)
                 THEN format('row-level security applies to role %s; call __PREFIX___capture again as a role that bypasses it', f.proowner::regrole)
-       END AS denial
+       END AS denial, CASE c.kind WHEN 'sink' THEN c.topic END AS sink_topic, c.options->>'offset_column' AS offset_column
   FROM __SCHEMA__.__PREFIX___kafka_connector c
   LEFT JOIN pg_class t ON t.oid = coalesce(
             (SELECT g.tgrelid FROM pg_trigger g WHERE g.tgrelid = c.table_id AND g.tgparentid = 0 AND starts_with(g.tgname, '0___PREFIX___capture_' || c.id || '_') LIMIT 1),
@@ -51,19 +51,19 @@ SELECT c.id FROM __SCHEMA__.__PREFIX___kafka_connector c JOIN __SCHEMA__.__PREFI
 -- These are its table with the partitions and ancestors. key is NULL if the sink only inserts. spelled_key has its columns in which
 -- different texts can be equal.
 CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___kafka_sink_table AS
-SELECT c.id, c.topic, a.table_id, t.members, t.key, t.spelled_key
-  FROM __SCHEMA__.__PREFIX___kafka_connector c JOIN __SCHEMA__.__PREFIX___kafka_connector_access a ON a.id = c.id CROSS JOIN LATERAL (SELECT ARRAY(
+SELECT a.id, a.sink_topic AS topic, a.table_id, t.members, t.key, t.spelled_key
+  FROM __SCHEMA__.__PREFIX___kafka_connector_access a CROSS JOIN LATERAL (SELECT ARRAY(
            WITH RECURSIVE tree(id, is_below) AS (
                SELECT a.table_id, unnest('{true,false}'::boolean[])
                UNION ALL SELECT CASE WHEN t.is_below THEN i.inhrelid ELSE i.inhparent END, t.is_below FROM tree t, LATERAL (
                          SELECT * FROM pg_inherits i WHERE t.is_below AND i.inhparent = t.id UNION ALL SELECT * FROM pg_inherits i WHERE NOT t.is_below AND i.inhrelid = t.id) i)
            SELECT DISTINCT t.id FROM tree t) AS members,
        (SELECT array_agg(k.attname::text) FROM pg_constraint p JOIN pg_attribute k ON k.attrelid = p.conrelid AND k.attnum = ANY (p.conkey)
-         WHERE p.conrelid = a.table_id AND p.contype = 'p' HAVING bool_or(k.attname = c.options->>'offset_column') IS NOT TRUE) AS key,
+         WHERE p.conrelid = a.table_id AND p.contype = 'p' HAVING bool_or(k.attname = a.offset_column) IS NOT TRUE) AS key,
        ARRAY(SELECT k.attname::text FROM pg_constraint p JOIN pg_attribute k ON k.attrelid = p.conrelid AND k.attnum = ANY (p.conkey) JOIN pg_type y ON y.oid = k.atttypid
               WHERE p.conrelid = a.table_id AND p.contype = 'p' AND (EXISTS (SELECT FROM pg_type b WHERE b.oid IN (y.oid, y.typbasetype) AND b.typname = 'citext')
                     OR EXISTS (SELECT FROM pg_collation l WHERE l.oid = k.attcollation AND NOT l.collisdeterministic))) AS spelled_key OFFSET 0) t
- WHERE c.kind = 'sink';
+ WHERE a.sink_topic IS NOT NULL;
 
 -- step: the constraints that depend on the order of a sink's records
 -- A sink never updates a primary key, so an ON UPDATE action matters only for other columns.
@@ -124,7 +124,8 @@ SELECT c.name, c.kind, a.table_name AS "table", c.topic,
        (SELECT greatest(now() - oldest, '0')
           FROM coalesce(unread.oldest, (SELECT s.changed_at FROM __SCHEMA__.__PREFIX___kafka_change s WHERE s.connector_id = c.id ORDER BY s.id LIMIT 1)) oldest
          WHERE oldest IS NOT NULL) AS backlog_age,
-       c.records, h.changes AS held, c.dead_letters, c.snapshot_rows,
+       c.records + (SELECT coalesce(sum(n.records), 0)::bigint FROM __SCHEMA__.__PREFIX___kafka_queue_count n WHERE n.owner_id = c.id AND n.kind = 'published') AS records,
+       h.changes AS held, c.dead_letters, c.snapshot_rows,
        CASE WHEN c.snapshot_position IS NOT NULL THEN (
             SELECT greatest(sum(p.reltuples)::bigint, c.snapshot_rows) FROM pg_class p
              WHERE p.relkind = 'r' AND p.reltuples >= 0 AND p.oid = ANY (ARRAY(
@@ -172,15 +173,3 @@ SELECT c.name, c.kind, a.table_name AS "table", c.topic,
 CREATE OR REPLACE VIEW __SCHEMA__.__PREFIX___held_changes AS
 SELECT c.name AS connector, s.changed_at, s.operation::text, s.error, s.old_row, s.new_row
   FROM __SCHEMA__.__PREFIX___kafka_connector c JOIN __SCHEMA__.__PREFIX___kafka_change s ON s.connector_id = c.id WHERE s.error IS NOT NULL;
-
--- step: privileges of existing gateway roles
-DO $$
-DECLARE
-    gateway regrole;
-BEGIN
-    FOR gateway IN SELECT a.grantee FROM pg_class c, aclexplode(c.relacl) a
-                    WHERE c.oid = '__SCHEMA__.__PREFIX___kafka_cluster'::regclass AND a.privilege_type = 'UPDATE' AND a.grantee NOT IN (0, c.relowner) LOOP
-        EXECUTE format('GRANT SELECT ON __SCHEMA__.__PREFIX___kafka_connector_access, __SCHEMA__.__PREFIX___kafka_capture_function, __SCHEMA__.__PREFIX___kafka_sink_table, __SCHEMA__.__PREFIX___connectors TO %s', gateway);
-    END LOOP;
-END
-$$;

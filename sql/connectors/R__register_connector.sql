@@ -183,9 +183,7 @@ $$;
 -- caller must create the triggers, and needs_rows if it must also stage the rows of a table without a primary key.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___register_capture(creator name, relation regclass DEFAULT NULL, name text DEFAULT NULL, topic text DEFAULT NULL,
     options jsonb DEFAULT NULL, OUT connector __SCHEMA__.__PREFIX___kafka_connector, OUT needs_triggers boolean, OUT needs_rows boolean)
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET jit = off
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT}
 SET client_min_messages = warning
 AS $$
 DECLARE
@@ -254,8 +252,6 @@ BEGIN
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___register_capture FROM PUBLIC;
-
 -- step: checking the table of a sink
 -- An existing sink continues with a warning.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_check_sink_table(connector __SCHEMA__.__PREFIX___kafka_connector, relation regclass)
@@ -307,10 +303,7 @@ $$;
 -- A role needs EXECUTE on this function to call sink. Without a table, it closes the schema again.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___register_sink(creator name, relation regclass DEFAULT NULL, name text DEFAULT NULL, topic text DEFAULT NULL, options jsonb DEFAULT NULL)
 RETURNS __SCHEMA__.__PREFIX___kafka_connector
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 DECLARE
     source    __SCHEMA__.__PREFIX___topic;
     connector __SCHEMA__.__PREFIX___kafka_connector;
@@ -348,8 +341,6 @@ BEGIN
     RETURN connector;
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___register_sink FROM PUBLIC;
 
 -- step: creating the function that the caller owns
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_create_creator_function(connector __SCHEMA__.__PREFIX___kafka_connector, path text)

@@ -24,11 +24,9 @@ $$;
 -- rest of the table for each chunk. connector is NULL for the table of a sink.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_read_chunk(connector bigint, request jsonb)
 RETURNS text[]
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET row_security = off
 SET enable_sort = off
-SET jit = off
 SET lock_timeout = '200ms'
 SET DateStyle = 'ISO'
 SET IntervalStyle = 'iso_8601'
@@ -123,10 +121,8 @@ $$;
 -- request is that of kafka_write_rows. Returns missing, changed or NULL for each of its rows.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_compare_rows(target regclass, request jsonb)
 RETURNS text[]
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET row_security = off
-SET jit = off
 SET lock_timeout = '200ms'
 SET DateStyle = 'ISO, YMD'
 SET TimeZone = 'UTC'
@@ -291,6 +287,19 @@ BEGIN
 END
 $$;
 
+-- step: setting the role that a connector is running as
+-- Returns the command counter. A backward scan finds the row before the versions that an old snapshot keeps.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_set_running_as(connector_id bigint, creator name, OUT command bigint)
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
+BEGIN
+    UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET running_as = creator
+     WHERE c.ctid = (SELECT n.ctid FROM __SCHEMA__.__PREFIX___kafka_connector n WHERE n.id BETWEEN $1 AND $1 ORDER BY n.id DESC LIMIT 1) RETURNING c.cmin::text INTO command;
+    IF NOT FOUND THEN
+        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET running_as = creator WHERE c.id = $1 RETURNING c.cmin::text INTO command;
+    END IF;
+END
+$$;
+
 -- step: calling that function
 -- The table's triggers are another role's code in the gateway's session. This function leaves no deferred trigger, cursor, prepared
 -- statement, temporary object or setting of theirs behind, so the gateway must apply its own settings again. It returns errors
@@ -304,7 +313,7 @@ SET enable_bitmapscan = on
 SET enable_sort = on
 AS $$
 DECLARE
-    connector CONSTANT __SCHEMA__.__PREFIX___kafka_connector := (SELECT c FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.id = connector_id);
+    connector CONSTANT __SCHEMA__.__PREFIX___kafka_connector := (SELECT c FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.id BETWEEN $1 AND $1 ORDER BY c.id DESC LIMIT 1);
     verified  CONSTANT text := __SCHEMA__.__PREFIX___kafka_creator_function_version(connector);
     signature CONSTANT text := format('%I.__PREFIX___run_%s', __SCHEMA__.__PREFIX___kafka_connector_schema(), connector_id);
     statement CONSTANT text := format('SELECT %s($1)', signature);
@@ -340,13 +349,13 @@ BEGIN
         IF outdated IS NOT NULL AND creator <> current_user THEN
             EXECUTE format('GRANT USAGE ON SCHEMA %I TO %I', __SCHEMA__.__PREFIX___kafka_connector_schema(), creator);
         END IF;
-        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET running_as = creator WHERE c.id = connector_id;
+        PERFORM __SCHEMA__.__PREFIX___kafka_set_running_as(connector_id, creator);
         PERFORM set_config('pgqueue.is_gateway', 'off', true), set_config('pgqueue.is_committing', 'on', true);
         EXECUTE statement INTO result USING convert_from(request, 'UTF8')::jsonb;
         -- A trigger can defer another one again, but only by writing a row, which advances the command counter.
         FOR attempt IN 1 .. 20 LOOP
             SET LOCAL search_path = pg_catalog, pg_temp;
-            UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET kind = c.kind WHERE c.id = connector_id RETURNING c.cmin::text INTO command;
+            command := __SCHEMA__.__PREFIX___kafka_set_running_as(connector_id, creator);
             EXIT WHEN command = previous + 1;
             IF attempt = 20 OR __SCHEMA__.__PREFIX___kafka_creator_function_version(connector) IS DISTINCT FROM verified THEN
                 RAISE invalid_function_definition USING MESSAGE = 'triggers keep deferring themselves, or the connector''s function was altered';
@@ -354,7 +363,7 @@ BEGIN
             previous := command;
             EXECUTE statement USING NULL::jsonb;
         END LOOP;
-        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET running_as = NULL WHERE c.id = connector_id;
+        PERFORM __SCHEMA__.__PREFIX___kafka_set_running_as(connector_id, NULL);
         IF outdated IS NOT NULL AND creator <> current_user THEN
             EXECUTE format('REVOKE USAGE ON SCHEMA %I FROM %I', __SCHEMA__.__PREFIX___kafka_connector_schema(), creator);
         END IF;
@@ -373,20 +382,5 @@ BEGIN
     END LOOP;
     RESET ALL;
     PERFORM __SCHEMA__.__PREFIX___kafka_restore_settings(settings, shared);
-END
-$$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_run_as_creator FROM PUBLIC;
-
--- step: privileges of existing gateway roles
-DO $$
-DECLARE
-    gateway regrole;
-BEGIN
-    FOR gateway IN SELECT a.grantee FROM pg_class c, aclexplode(c.relacl) a
-                    WHERE c.oid = '__SCHEMA__.__PREFIX___kafka_cluster'::regclass AND a.privilege_type = 'UPDATE' AND a.grantee NOT IN (0, c.relowner)
-                    UNION SELECT member FROM pg_auth_members WHERE roleid = 'pg_write_all_data'::regrole LOOP
-        EXECUTE format('GRANT EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_run_as_creator TO %s', gateway);
-    END LOOP;
 END
 $$;

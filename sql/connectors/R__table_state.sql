@@ -5,20 +5,18 @@
 -- transaction IDs cannot be compared with earlier ones.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_table_state(connector bigint)
 RETURNS jsonb
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql STABLE {NO_JIT}
 SET plan_cache_mode = force_generic_plan
-SET jit = off
 AS $$
 DECLARE
-    relation CONSTANT oid := (SELECT a.table_id FROM __SCHEMA__.__PREFIX___kafka_connector_access a WHERE a.id = connector);
+    relation CONSTANT oid := (SELECT a.table_id FROM __SCHEMA__.__PREFIX___kafka_connector_access a WHERE a.id BETWEEN $1 AND $1 ORDER BY a.id DESC LIMIT 1);
     state    CONSTANT jsonb := jsonb_build_object('id', relation::bigint, 'database',
         (SELECT concat(t.typrelid, ' ', t.xmin) FROM pg_class c JOIN pg_type t ON t.oid = c.reltype WHERE c.oid = '__SCHEMA__.__PREFIX___kafka_change'::regclass));
     members  oid[];
 BEGIN
     IF relation IS NULL THEN
         RETURN NULL;
-    ELSIF (SELECT c.kind = 'sink' FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.id = connector) THEN
+    ELSIF (SELECT c.kind = 'sink' FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.id BETWEEN $1 AND $1 ORDER BY c.id DESC LIMIT 1) THEN
         RETURN state || jsonb_build_object('columns', (SELECT jsonb_object_agg(a.attname, a.attnum) FROM pg_attribute a
                                                         WHERE a.attrelid = relation AND a.attnum > 0 AND NOT a.attisdropped));
     END IF;

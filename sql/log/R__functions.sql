@@ -11,6 +11,18 @@ BEGIN
 END
 $$;
 
+-- step: rejecting a trigger on another table
+-- A role that can execute a SECURITY DEFINER trigger function could attach it to its own table, and pass it arbitrary rows.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_check_trigger(is_expected boolean, name name, relation regclass)
+RETURNS void
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    IF is_expected IS NOT TRUE THEN
+        RAISE EXCEPTION 'trigger % on table % calls a function that is reserved for another table or event', name, relation USING ERRCODE = 'insufficient_privilege';
+    END IF;
+END
+$$;
+
 -- step: replacing a public function by one with more parameters
 -- GRANT without an argument list fails on an overloaded name. If the old function exists, it therefore gets the suffix _v1, and the
 -- new one takes over its owner and privileges. Migrations call this in the transaction that creates the new function.
@@ -38,5 +50,21 @@ BEGIN
             CASE WHEN granted.is_grantable THEN 'WITH GRANT OPTION' END);
     END LOOP;
     EXECUTE format('ALTER FUNCTION %s RENAME TO %I', replaced.old, replaced.proname || '_v1');
+END
+$$;
+
+-- step: dropping a function that was replaced
+-- Returns false if it is kept, because a user's object depends on it. Locking the table that the function writes waits for running
+-- calls, which would fail if it disappeared.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_drop_replaced(signature text, written regclass)
+RETURNS boolean
+LANGUAGE plpgsql VOLATILE AS $$
+BEGIN
+    IF to_regprocedure('__SCHEMA__.__PREFIX___' || signature) IS NOT NULL THEN
+        EXECUTE concat('LOCK TABLE ' || written::text || ' IN SHARE MODE; ', 'DROP FUNCTION __SCHEMA__.__PREFIX___', signature);
+    END IF;
+    RETURN true;
+EXCEPTION WHEN dependent_objects_still_exist THEN
+    RETURN false;
 END
 $$;

@@ -4,9 +4,7 @@
 -- A unique key without topic_id, as in DataHub's schema, forbids partitions by topic.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_can_divide()
 RETURNS boolean
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql STABLE {NO_JIT} AS $$
     SELECT p.partdefid = 0 AND (SELECT m.config IS NULL AND m.is_readable IS NOT FALSE FROM __SCHEMA__.__PREFIX___kafka_partman_config() m)
            AND NOT EXISTS (SELECT FROM pg_constraint k WHERE k.confrelid = p.partrelid)
            AND NOT EXISTS (SELECT FROM pg_index i JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attname = 'topic_id'
@@ -17,9 +15,7 @@ $$;
 -- step: whether a time partition can be replaced without losing a user's work
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_is_replaceable(time_partition regclass)
 RETURNS boolean
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql STABLE {NO_JIT} AS $$
     SELECT bool_and(pg_has_role(c.relowner, 'USAGE') AND starts_with(c.relname, '__PREFIX___message_p') AND c.reltablespace = 0 AND NOT c.relrowsecurity
                AND (c.relkind = 'r' OR c.oid = $1 AND EXISTS (SELECT FROM pg_partitioned_table d WHERE d.partrelid = c.oid AND d.partstrat = 'l'))
                AND NOT EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = c.oid AND t.tgparentid = 0 AND NOT t.tgisinternal)
@@ -29,13 +25,11 @@ AS $$
 $$;
 
 -- step: the topics that share a table
--- The age limits in a class differ by less than a quarter. Topics with a limit below the width of a time partition have no class,
+-- The age limits in a class differ by less than a quarter. Topics with a limit below an hour have no class,
 -- because their rows are deleted first. Only the eight classes with the most topics get a table, and the largest gets the default.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_retention_classes(width interval)
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_retention_classes()
 RETURNS TABLE (suffix text, topic_ids bigint[], is_default boolean)
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql STABLE {NO_JIT} AS $$
 BEGIN
     -- During a migration, a later script has yet to create the policies.
     IF to_regprocedure('__SCHEMA__.__PREFIX___kafka_retention_policies()') IS NULL OR NOT __SCHEMA__.__PREFIX___kafka_can_divide() THEN
@@ -45,7 +39,7 @@ BEGIN
     SELECT CASE WHEN c.minutes IS NULL THEN 'unlimited' WHEN c.minutes % 1440 = 0 THEN c.minutes / 1440 || 'd' ELSE c.minutes || 'm' END,
            c.ids, row_number() OVER (ORDER BY cardinality(c.ids) DESC, c.minutes) = 1
       FROM (SELECT (extract(epoch FROM max(p.max_age)) / 60)::bigint AS minutes, array_agg(p.topic_id ORDER BY p.topic_id) AS ids
-              FROM __SCHEMA__.__PREFIX___kafka_retention_policies() p WHERE p.max_age < greatest(width, '1 hour') IS NOT TRUE
+              FROM __SCHEMA__.__PREFIX___kafka_retention_policies() p WHERE p.max_age < '1 hour' IS NOT TRUE
              GROUP BY floor(ln(extract(epoch FROM p.max_age)) / ln(1.25))) c
      ORDER BY cardinality(c.ids) DESC, c.minutes LIMIT 8;
 END
@@ -59,9 +53,7 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_add_time_partition(
     name text, lower_bound timestamptz, upper_bound timestamptz)
 RETURNS void
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 DECLARE
     message CONSTANT text := '__SCHEMA__.__PREFIX___message';
     added   CONSTANT text := format('__SCHEMA__.%I', name);
@@ -72,7 +64,7 @@ BEGIN
     -- The names of the tables must fit into 63 bytes.
     SELECT string_agg(format('CREATE TABLE __SCHEMA__.%I PARTITION OF %s %s', name || '_' || CASE WHEN c.is_default THEN 'default' ELSE c.suffix END,
                added, CASE WHEN c.is_default THEN 'DEFAULT' ELSE format('FOR VALUES IN (%s)', array_to_string(c.topic_ids, ', ')) END), '; ')
-      INTO classes FROM __SCHEMA__.__PREFIX___kafka_retention_classes(upper_bound - lower_bound) c HAVING count(*) > 1 AND length(name) <= 53;
+      INTO classes FROM __SCHEMA__.__PREFIX___kafka_retention_classes() c HAVING count(*) > 1 AND length(name) <= 53;
     EXECUTE format('CREATE TABLE %s (LIKE %s %s) %s', added, message, options, CASE WHEN classes IS NOT NULL THEN 'PARTITION BY LIST (topic_id)' END);
     -- The classes come last: from PostgreSQL 17 on, attaching a table gives the identity column only to that table.
     EXECUTE format('ALTER TABLE %s ATTACH PARTITION %s FOR VALUES FROM (%L) TO (%L); %s', message, added, lower_bound, upper_bound, classes);
@@ -80,20 +72,16 @@ BEGIN
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_add_time_partition(text, timestamptz, timestamptz) FROM PUBLIC;
-
 -- step: dividing a time partition again after topics have changed
 -- Takes the earliest time partition that has not ended and has a table with two classes. An empty one is replaced. The current one
 -- is ended early, which reads it under an exclusive lock, so only if it is small and at most three times per interval. Returns the
 -- name of the new time partition, or NULL.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_divide_time_partition(only_current boolean)
 RETURNS text
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET datestyle = ISO
 SET timezone = 'UTC'
 SET lock_timeout = '100ms'
-SET jit = off
 AS $$
 DECLARE
     width CONSTANT interval := __SCHEMA__.__PREFIX___kafka_partition_width();
@@ -104,7 +92,7 @@ BEGIN
     WITH leaves AS MATERIALIZED (
         SELECT * FROM __SCHEMA__.__PREFIX___kafka_leaf_tables() l WHERE l.upper_at > now() + interval '1 minute' AND (l.lower_at <= now() OR NOT only_current) AND width IS NOT NULL
     ), classes AS MATERIALIZED (
-        SELECT c.suffix, unnest(c.topic_ids) AS topic_id FROM __SCHEMA__.__PREFIX___kafka_retention_classes(width) c
+        SELECT c.suffix, unnest(c.topic_ids) AS topic_id FROM __SCHEMA__.__PREFIX___kafka_retention_classes() c
     ), mixed AS (
         SELECT p.time_partition FROM (SELECT DISTINCT l.time_partition FROM leaves l) p CROSS JOIN classes c
           LEFT JOIN (SELECT l.time_partition, l.relation, unnest(l.topic_ids) AS topic_id FROM leaves l) listed USING (time_partition, topic_id)

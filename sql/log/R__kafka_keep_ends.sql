@@ -9,8 +9,7 @@
 -- with its rows needs no ledger.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_keep_ends()
 RETURNS trigger
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT}
 SET plan_cache_mode = force_generic_plan
 SET enable_seqscan = off
 SET enable_bitmapscan = off
@@ -18,10 +17,7 @@ SET enable_sort = off
 SET jit = off
 AS $$
 BEGIN
-    IF TG_RELID <> '__SCHEMA__.__PREFIX___message'::regclass THEN
-        RAISE EXCEPTION 'this trigger function cannot be used on table %', TG_RELID::regclass
-            USING ERRCODE = 'insufficient_privilege';
-    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_trigger(TG_RELID = '__SCHEMA__.__PREFIX___message'::regclass, TG_NAME, TG_RELID);
     -- The end of a transaction writes the rows again at once; others that end there are not to wait for it.
     IF current_setting('pgqueue.ends_stay', true) = 'on' THEN
         RETURN NULL;
@@ -49,21 +45,11 @@ $$;
 -- step: ends of what TRUNCATE takes away
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_keep_all_ends()
 RETURNS trigger
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 BEGIN
-    IF TG_RELID <> '__SCHEMA__.__PREFIX___message'::regclass THEN
-        RAISE EXCEPTION 'this trigger function cannot be used on table %', TG_RELID::regclass
-            USING ERRCODE = 'insufficient_privilege';
-    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_trigger(TG_RELID = '__SCHEMA__.__PREFIX___message'::regclass, TG_NAME, TG_RELID);
     INSERT INTO __SCHEMA__.__PREFIX___kafka_partition AS l (topic_id, partition_id, next_seq)
-    SELECT t.id, p.id, e.next_seq
-      FROM __SCHEMA__.__PREFIX___topic t
-      CROSS JOIN LATERAL generate_series(0, t.partition_count - 1) AS p(id)
-      CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_log_end(t.id, p.id) e
-     WHERE e.next_seq > 1
-     ORDER BY t.id, p.id
+    SELECT e.topic_id, e.partition_id, e.end_offset + 1 FROM __SCHEMA__.__PREFIX___kafka_end_offsets() e WHERE e.end_offset > 0 ORDER BY 1, 2
     ON CONFLICT (topic_id, partition_id) DO UPDATE SET next_seq = excluded.next_seq
      WHERE l.next_seq < excluded.next_seq;
     RETURN NULL;
@@ -76,8 +62,7 @@ $$;
 -- to go on, or NULL when the ledger is complete.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_note_ends(
     at timestamptz, INOUT "position" timestamptz, OUT noted bigint)
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET datestyle = ISO
 SET jit = off
 AS $$

@@ -12,9 +12,7 @@ $$;
 -- Raises undefined_table if it was dropped after it was listed. regclass then prints its OID, which would be a syntax error.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_time_partition_name(relation regclass)
 RETURNS text
-LANGUAGE plpgsql STABLE STRICT
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql STABLE STRICT {NO_JIT} AS $$
 DECLARE
     name CONSTANT text := relation::text;
 BEGIN
@@ -29,8 +27,7 @@ $$;
 -- Without a relation, pg_get_expr takes no lock, and also prints the bounds of a table that is being dropped.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_time_partitions()
 RETURNS TABLE (relation regclass, lower_at timestamptz, upper_at timestamptz)
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE sql STABLE {NO_JIT}
 SET datestyle = ISO
 AS $$
     SELECT child.oid::regclass,
@@ -47,9 +44,7 @@ $$;
 -- opens one table, where one without opens hundreds; and it needs no rights on the time partitions.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_time_ranges()
 RETURNS TABLE (lower_at timestamptz, upper_at timestamptz)
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql STABLE {NO_JIT} AS $$
     WITH part AS MATERIALIZED (SELECT p.lower_at, p.upper_at FROM __SCHEMA__.__PREFIX___kafka_time_partitions() p)
     SELECT * FROM part
      UNION ALL
@@ -66,9 +61,7 @@ $$;
 -- That of the last two, or NULL if one of them is unbounded.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_partition_width()
 RETURNS interval
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql STABLE {NO_JIT} AS $$
     SELECT max(CASE WHEN isfinite(p.lower_at) AND isfinite(p.upper_at) THEN p.upper_at - p.lower_at END)
       FROM (SELECT * FROM __SCHEMA__.__PREFIX___kafka_time_partitions() p ORDER BY p.lower_at DESC LIMIT 2) p HAVING bool_and(isfinite(p.lower_at) AND isfinite(p.upper_at))
 $$;
@@ -77,9 +70,7 @@ $$;
 -- Each time partition, or its partitions if it is divided by topic. topic_ids is NULL for a table that takes all other topics.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_leaf_tables()
 RETURNS TABLE (relation regclass, time_partition regclass, lower_at timestamptz, upper_at timestamptz, topic_ids bigint[])
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql STABLE {NO_JIT} AS $$
     SELECT coalesce(leaf.oid::regclass, p.relation), p.relation, p.lower_at, p.upper_at,
            string_to_array(replace(substring(pg_get_expr(leaf.relpartbound, 0) FROM ' IN [(]([0-9'', ]+)[)]'), '''', ''), ',')::bigint[]
       FROM __SCHEMA__.__PREFIX___kafka_time_partitions() p
@@ -93,9 +84,7 @@ $$;
 -- Of this database's other sessions and of standbys with hot_standby_feedback, or only of those standbys. NULL if there is none.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_oldest_snapshot_age(only_standbys boolean)
 RETURNS int
-LANGUAGE sql VOLATILE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql VOLATILE {NO_JIT} AS $$
     SELECT greatest((SELECT max(age(s.xmin)) FROM pg_get_replication_slots() s), (
         SELECT max(age(a.backend_xmin)) FROM pg_stat_get_activity(NULL) a
          WHERE a.pid <> pg_backend_pid() AND a.usesysid IS NOT NULL

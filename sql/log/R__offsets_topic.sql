@@ -4,10 +4,8 @@
 -- Appends a record for each offset and group that differs from its latest record, and deletes that record. Returns the bounds of
 -- the log, which are NULL while a recovery is due.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_refresh_offsets_topic(lock_key bigint, OUT start_offset bigint, OUT end_offset bigint)
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET enable_nestloop = off
-SET jit = off
 AS $$
 DECLARE
     is_writer CONSTANT boolean := pg_try_advisory_xact_lock(lock_key);

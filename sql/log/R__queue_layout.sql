@@ -48,6 +48,14 @@ LANGUAGE sql STABLE AS $$
        AND l.recent_from < statement_timestamp() - interval '10 minutes' LIMIT 1
 $$;
 
+-- step: the ranges of time that can have the rows of some seqs
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_log_times(topic bigint, partition int, seqs int8range)
+RETURNS TABLE (since timestamptz, until timestamptz)
+LANGUAGE sql STABLE AS $$
+    SELECT t.* FROM (SELECT) one LEFT JOIN LATERAL __SCHEMA__.__PREFIX___kafka_log_layout($1, $2) l ON true, LATERAL (
+           VALUES (__SCHEMA__.__PREFIX___kafka_queue_since(l, lower($3), 5), least(__SCHEMA__.__PREFIX___kafka_queue_until(l, upper($3) - 1), l.recent_from)), (l.recent_from, 'infinity')) t
+$$;
+
 -- step: the start and end of a log, from its layout
 -- A constant since also keeps the plan from locking older time partitions; the result then holds only if is_mapped. With a NULL since
 -- it always holds. mapped_start_seq reads no row, and so misses those that SQL has deleted since the layout's refresh.
@@ -183,10 +191,7 @@ $$;
 -- step: the topics whose layouts need a refresh
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_stale_layouts()
 RETURNS SETOF bigint
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql STABLE {INDEX_PLANS} AS $$
 DECLARE
     never         timestamptz;
     current_token CONSTANT bigint := (SELECT __SCHEMA__.__PREFIX___kafka_queue_token() WHERE NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___message m WHERE m.enqueued_at = never));
@@ -205,10 +210,7 @@ $$;
 -- the layouts are only deleted. The rows with seqs from end_seqs[i - 1] to end_seqs[i] are between times[i] and upper_times[i], or recent.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_refresh_layouts(topic bigint, new_token bigint, horizon timestamptz)
 RETURNS void
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 DECLARE
     recent    CONSTANT timestamptz := (
         SELECT coalesce(max(r.upper_at) FILTER (WHERE r.upper_at <= horizon), min(r.lower_at), '-infinity') FROM __SCHEMA__.__PREFIX___kafka_time_ranges() r);
@@ -271,25 +273,19 @@ AS $$
 DECLARE
     is_locked CONSTANT boolean[] := __SCHEMA__.__PREFIX___kafka_try_locks(topic_ids, lock_keys);
     since     CONSTANT timestamptz := (SELECT l.recent_from FROM __SCHEMA__.__PREFIX___kafka_queue_layout l WHERE l.topic_id = topic_ids[1] AND l.partition_id = partition_ids[1]);
-    log       record;
 BEGIN
     now_ms := floor(extract(epoch FROM now()) * 1000)::bigint;
-    FOR log IN
-        SELECT k.topic_id, k.partition_id, coalesce((SELECT t.partition_count FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = k.topic_id AND t.kafka_deleted_at IS NULL), 0) AS count,
-               greatest(e.next_seq, l.end_seqs[cardinality(l.end_seqs)]) AS next_seq, e.noted_start_seq,
-               CASE WHEN since IS NULL OR l.recent_from >= since AND coalesce(e.last_seq + 1, 0) >= ALL (l.end_seqs) THEN e.max_timestamp END AS max_timestamp
+    FOR topic_id, partition_id, partition_count, next_seq, log_start_seq, max_timestamp IN
+        SELECT k.topic_id, k.partition_id, coalesce((SELECT t.partition_count FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = k.topic_id AND t.kafka_deleted_at IS NULL), 0),
+               greatest(e.next_seq, l.end_seqs[cardinality(l.end_seqs)]), e.noted_start_seq,
+               CASE WHEN since IS NULL OR l.recent_from >= since AND coalesce(e.last_seq + 1, 0) >= ALL (l.end_seqs) THEN e.max_timestamp END
           FROM (SELECT unnest(topic_ids) AS topic_id, unnest(partition_ids) AS partition_id, unnest(is_locked) AS is_locked) k
           LEFT JOIN LATERAL __SCHEMA__.__PREFIX___kafka_log_layout(k.topic_id, k.partition_id) l ON true
          CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_log_tail(k.topic_id, k.partition_id, since, NULL) e WHERE k.is_locked
     LOOP
-        topic_id := log.topic_id;
-        partition_id := log.partition_id;
-        partition_count := log.count;
-        next_seq := log.next_seq;
-        log_start_seq := log.noted_start_seq;
-        max_timestamp := log.max_timestamp;
         IF max_timestamp IS NULL THEN
-            SELECT greatest(e.next_seq, log.next_seq), e.max_timestamp INTO next_seq, max_timestamp FROM __SCHEMA__.__PREFIX___kafka_log_end(log.topic_id, log.partition_id) e;
+            SELECT greatest(e.next_seq, __PREFIX___kafka_lock_partitions.next_seq), e.max_timestamp INTO next_seq, max_timestamp
+              FROM __SCHEMA__.__PREFIX___kafka_log_end(__PREFIX___kafka_lock_partitions.topic_id, __PREFIX___kafka_lock_partitions.partition_id) e;
         END IF;
         RETURN NEXT;
     END LOOP;

@@ -121,14 +121,9 @@ $$;
 -- refusal: a user's constraint, trigger or row lock rejects the partition's next record. The other partitions continue.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_empty_outbox(max_records int)
 RETURNS TABLE (topic_id bigint, partition_id int, refusal text)
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
+LANGUAGE plpgsql VOLATILE {INDEX_SCANS}
 SET enable_hashjoin = off
 SET enable_mergejoin = off
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET jit = off
 AS $$
 #variable_conflict use_column
 DECLARE
@@ -158,6 +153,7 @@ BEGIN
         RETURN;
     END IF;
     share := max_records / cardinality(state.topic_ids) + 1;
+    most := share;
     lock_keys := ARRAY(SELECT __SCHEMA__.__PREFIX___kafka_lock_key(p.topic_id, p.partition_id) FROM unnest(state.topic_ids, state.partition_ids) p(topic_id, partition_id));
     -- Busy producers leave no moment in which a partition is free, so each call waits for one of them.
     PERFORM __SCHEMA__.__PREFIX___kafka_wait_for_lock(lock_keys[1 + floor(random() * cardinality(lock_keys))::int]);
@@ -176,45 +172,38 @@ BEGIN
             alone := alone || i;
         END IF;
     END LOOP;
+    -- The partitions in together share a statement. After a refusal, each gets its own, and then tries a single record.
     WHILE together || alone <> '{}' LOOP
-        indexes := CASE WHEN together = '{}' THEN alone[1:1] ELSE together END;
+        indexes := coalesce(nullif(together, '{}'), alone[1:1]);
         i := indexes[1];
-        -- After a refusal, one record at a time up to the one that is refused.
-        FOREACH most IN ARRAY CASE WHEN together = '{}' THEN ARRAY[share, 1] ELSE ARRAY[share] END LOOP
-            BEGIN
-                changed := state;
-                FOR part IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_outbox_append(state, indexes, next_seqs, timestamps, CASE WHEN together <> '{}' THEN '{}' ELSE
-                        __SCHEMA__.__PREFIX___kafka_outbox_urgent(state.topic_ids[i], state.partition_ids[i], state.positions[i], state.first_ids[i], share) END, most) LOOP
-                    IF NOT part.is_intact THEN
-                        RAISE lock_not_available USING MESSAGE = 'another session changed a record in the outbox';
-                    END IF;
-                    changed.positions[part.index] := part."position";
-                    changed.first_ids[part.index] := part.first_id;
-                END LOOP;
-                state := changed;
-                refusal := NULL;
-                EXIT;
-            EXCEPTION WHEN OTHERS THEN
-                -- Connections, resources and the server's state are not the fault of a record.
-                IF SQLSTATE <> '55P03' AND left(SQLSTATE, 2) IN ('08', '40', '53', '55', '57', '58', 'XX') THEN
-                    RAISE;
+        refusal := NULL;
+        BEGIN
+            changed := state;
+            FOR part IN SELECT * FROM __SCHEMA__.__PREFIX___kafka_outbox_append(state, indexes, next_seqs, timestamps, CASE WHEN together <> '{}' THEN '{}' ELSE
+                    __SCHEMA__.__PREFIX___kafka_outbox_urgent(state.topic_ids[i], state.partition_ids[i], state.positions[i], state.first_ids[i], share) END, most) LOOP
+                IF NOT part.is_intact THEN
+                    RAISE lock_not_available USING MESSAGE = 'another session changed a record in the outbox';
                 END IF;
-                refusal := SQLERRM;
-                EXIT WHEN SQLSTATE = '55P03';
-            END;
-        END LOOP;
-        IF together <> '{}' AND refusal IS NOT NULL THEN
-            alone := together || alone;
-        ELSE
-            FOREACH i IN ARRAY indexes LOOP
-                topic_id := state.topic_ids[i];
-                partition_id := state.partition_ids[i];
-                state.priorities[i] := state.priorities[i] | CASE WHEN refusal IS NULL THEN 0 ELSE was_refused END;
-                RETURN NEXT;
+                changed.positions[part.index] := part."position";
+                changed.first_ids[part.index] := part.first_id;
             END LOOP;
-            alone := CASE WHEN together = '{}' THEN alone[2:] ELSE alone END;
-        END IF;
-        together := '{}';
+            state := changed;
+        EXCEPTION WHEN OTHERS THEN
+            -- Connections, resources and the server's state are not the fault of a record.
+            IF SQLSTATE <> '55P03' AND left(SQLSTATE, 2) IN ('08', '40', '53', '55', '57', '58', 'XX') THEN
+                RAISE;
+            ELSIF together <> '{}' THEN
+                SELECT together || alone, '{}' INTO alone, together;
+                CONTINUE;
+            ELSIF most > 1 AND SQLSTATE <> '55P03' THEN
+                most := 1;
+                CONTINUE;
+            END IF;
+            refusal := SQLERRM;
+            state.priorities[i] := state.priorities[i] | was_refused;
+        END;
+        RETURN QUERY SELECT state.topic_ids[n], state.partition_ids[n], refusal FROM unnest(indexes) n;
+        SELECT alone[1 + (together = '{}')::int:], '{}', share INTO alone, together, most;
     END LOOP;
     IF ordered.added > 0 OR (state.positions, state.first_ids, state.priorities)
             IS DISTINCT FROM ((ordered.state).positions, (ordered.state).first_ids, (ordered.state).priorities) THEN
@@ -241,8 +230,7 @@ SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
     IF TG_RELID NOT IN ('__SCHEMA__.__PREFIX___kafka_outbox_order_0'::regclass, '__SCHEMA__.__PREFIX___kafka_outbox_order_1'::regclass) THEN
-        RAISE EXCEPTION 'trigger % on table % calls a function that is reserved for __PREFIX___kafka_outbox_order',
-            TG_NAME, TG_RELID::regclass USING ERRCODE = 'insufficient_privilege';
+        PERFORM __SCHEMA__.__PREFIX___kafka_check_trigger(false, TG_NAME, TG_RELID);
     ELSIF NEW.is_requeued THEN
         NEW.is_requeued := false;
     -- A sink fires all deferred triggers just before its commit (connectors.md section 5).
@@ -276,15 +264,12 @@ SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
     IF TG_RELID <> '__SCHEMA__.__PREFIX___kafka_outbox'::regclass THEN
-        RAISE EXCEPTION 'trigger % on table % calls a function that is reserved for __PREFIX___kafka_outbox',
-            TG_NAME, TG_RELID::regclass USING ERRCODE = 'insufficient_privilege';
+        PERFORM __SCHEMA__.__PREFIX___kafka_check_trigger(false, TG_NAME, TG_RELID);
     END IF;
     INSERT INTO __SCHEMA__.__PREFIX___kafka_outbox_order (transaction_id, "position") VALUES (NEW.transaction_id, 0) ON CONFLICT DO NOTHING;
     RETURN NULL;
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_position(), __SCHEMA__.__PREFIX___kafka_outbox_first_marker() FROM PUBLIC;
 
 -- Rows that a restore or logical replication copies keep their order. They must not even queue an event, which a subscription
 -- cannot fire from PostgreSQL 16 on.

@@ -141,10 +141,8 @@ $$;
 -- One call switches senders to the other partition, and the next truncates the idle one. It waits for no table lock.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_rotate()
 RETURNS void
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT}
 SET lock_timeout = '1s'
-SET jit = off
 AS $$
 DECLARE
     active CONSTANT int := coalesce(pg_sequence_last_value('__SCHEMA__.__PREFIX___kafka_outbox_slot_seq'), 0) % 2;
@@ -170,18 +168,5 @@ BEGIN
     END IF;
 EXCEPTION WHEN lock_not_available THEN
     NULL;
-END
-$$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_rotate() FROM PUBLIC;
-
--- A restricted role that runs gateways needs no new grant.
-DO $$
-DECLARE
-    grantee regrole;
-BEGIN
-    FOR grantee IN SELECT a.grantee FROM pg_proc p, aclexplode(p.proacl) a WHERE p.oid = '__SCHEMA__.__PREFIX___kafka_add_time_partition'::regproc AND a.grantee <> 0 LOOP
-        EXECUTE format('GRANT EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_outbox_rotate TO %s', grantee);
-    END LOOP;
 END
 $$;

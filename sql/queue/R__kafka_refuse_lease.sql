@@ -11,21 +11,12 @@
 -- because planning over all time partitions takes milliseconds.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_refuse_lease()
 RETURNS trigger
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {INDEX_SCANS} AS $$
 DECLARE
     message record;
     is_queue_starting boolean;
 BEGIN
-    IF TG_RELID <> '__SCHEMA__.__PREFIX___message_group_lease'::regclass OR TG_OP <> 'INSERT' THEN
-        RAISE EXCEPTION 'trigger % on table % calls a function that is reserved for INSERT on __PREFIX___message_group_lease',
-            TG_NAME, TG_RELID::regclass USING ERRCODE = 'insufficient_privilege';
-    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_trigger(TG_RELID = '__SCHEMA__.__PREFIX___message_group_lease'::regclass AND TG_OP = 'INSERT', TG_NAME, TG_RELID);
     is_queue_starting := __SCHEMA__.__PREFIX___kafka_queue_announce_worker(NEW.consumer_group);
     -- Almost every group of pgQueue's is unknown to Kafka.
     IF NOT is_queue_starting
@@ -85,10 +76,7 @@ AS $$
 DECLARE
     present bigint;
 BEGIN
-    IF TG_RELID <> '__SCHEMA__.__PREFIX___consumer_offset'::regclass OR TG_OP <> 'INSERT' THEN
-        RAISE EXCEPTION 'trigger % on table % calls a function that is reserved for INSERT on __PREFIX___consumer_offset',
-            TG_NAME, TG_RELID::regclass USING ERRCODE = 'insufficient_privilege';
-    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_trigger(TG_RELID = '__SCHEMA__.__PREFIX___consumer_offset'::regclass AND TG_OP = 'INSERT', TG_NAME, TG_RELID);
     IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_partition_lease p
                WHERE p.consumer_group = NEW.consumer_group AND p.topic_id = NEW.topic_id
                  AND p.partition_id = NEW.partition_id)

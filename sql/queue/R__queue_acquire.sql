@@ -348,10 +348,7 @@ $$;
 -- step: whether a worker would find a record
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_has_ready(grp text, topic_id bigint)
 RETURNS boolean
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql STABLE {INDEX_PLANS} AS $$
 DECLARE
     topic   CONSTANT __SCHEMA__.__PREFIX___topic := (SELECT t FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = $2);
     rules   CONSTANT record := __SCHEMA__.__PREFIX___kafka_queue_rules(grp, topic.topic_name);
@@ -371,10 +368,7 @@ $$;
 -- A gateway must not call kafka_queue_log directly: with another search_path, each call would replace the plans that has_ready uses.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_sum_of_ends(topic bigint, partition_count int)
 RETURNS bigint
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql STABLE {INDEX_PLANS} AS $$
 BEGIN
     RETURN (SELECT sum(e.end_seq) FROM generate_series(0, partition_count - 1) p, __SCHEMA__.__PREFIX___kafka_queue_log(topic, p, false) e);
 END

@@ -24,10 +24,7 @@ $$;
 -- The argument of each trigger is the sign.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_count_waiting()
 RETURNS trigger
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE {NO_JIT} AS $$
 BEGIN
     INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_count AS c
     SELECT r.queue_id, CASE r.due_at WHEN 'infinity' THEN 'blocked' ELSE 'waiting' END, __SCHEMA__.__PREFIX___kafka_queue_count_slot(), TG_ARGV[0]::int * sum(__SCHEMA__.__PREFIX___kafka_queue_size(r.seqs)) FROM changed r GROUP BY 1, 2
@@ -52,10 +49,7 @@ SELECT r.queue_id, CASE r.due_at WHEN 'infinity' THEN 'blocked' ELSE 'waiting' E
 -- step: counting dead records (SHARE ROW EXCLUSIVE on kafka_queue_dead while it is read once)
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_count_dead()
 RETURNS trigger
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE {NO_JIT} AS $$
 BEGIN
     INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_count AS c
     SELECT r.queue_id, 'dead', __SCHEMA__.__PREFIX___kafka_queue_count_slot(), TG_ARGV[0]::int * count(*) FROM changed r GROUP BY 1
@@ -80,10 +74,7 @@ SELECT r.queue_id, 'dead', 0, count(*) FROM __SCHEMA__.__PREFIX___kafka_queue_de
 -- step: counting scheduled jobs (SHARE ROW EXCLUSIVE on kafka_job while it is read once)
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_count_jobs()
 RETURNS trigger
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE {NO_JIT} AS $$
 BEGIN
     INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_count AS c
     SELECT r.topic_id, 'scheduled', __SCHEMA__.__PREFIX___kafka_queue_count_slot(), TG_ARGV[0]::int * count(*) FROM changed r GROUP BY 1
@@ -105,10 +96,7 @@ SELECT r.topic_id, 'scheduled', 0, count(*) FROM __SCHEMA__.__PREFIX___kafka_job
 -- Returns whether more remain. Also deletes the counts that have no records left, which corrects them after a TRUNCATE.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_merge_counts()
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 DECLARE
     max_rows CONSTANT int := 50000;
     merged   int;
@@ -131,6 +119,7 @@ BEGIN
        AND CASE c.kind
            WHEN 'scheduled' THEN (SELECT j.id FROM __SCHEMA__.__PREFIX___kafka_job j WHERE j.topic_id = c.owner_id ORDER BY j.priority DESC, j.run_at DESC LIMIT 1)
            WHEN 'dead' THEN (SELECT max(d.seq) FROM __SCHEMA__.__PREFIX___kafka_queue_dead d WHERE d.queue_id = c.owner_id)
+           WHEN 'published' THEN (SELECT k.id FROM __SCHEMA__.__PREFIX___kafka_connector k WHERE k.id = c.owner_id)
            WHEN 'expired' THEN (SELECT q.id FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.id = c.owner_id)
            ELSE (SELECT w.first_seq FROM __SCHEMA__.__PREFIX___kafka_queue_first_waiting(c.owner_id) w) END IS NULL;
     RETURN merged = max_rows;

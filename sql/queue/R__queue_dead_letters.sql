@@ -127,10 +127,7 @@ $$;
 -- log, and its dead letter has no copy if the record is damaged or has been deleted.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_complete_dead_letters(queue_id bigint, first_seq bigint, last_seq bigint, batch bytea)
 RETURNS void
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 DECLARE
     queue  __SCHEMA__.__PREFIX___kafka_queue;
     dead   __SCHEMA__.__PREFIX___kafka_queue_dead;

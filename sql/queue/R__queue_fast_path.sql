@@ -180,22 +180,23 @@ $$;
 -- step: delivering the records up to last_seq
 -- state is a result of kafka_queue_fast_state. Returns the receipt prefix, or NULL if the queue is locked or has changed since.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_fast_take(
-    grp text, topic bigint, partition int, state record, last_seq bigint, lock_time interval, member text)
+    grp text, topic bigint, partition int, state record, last_seq bigint, lock_time interval, member text, key_seqs bigint[], key_hashes bigint[])
 RETURNS text
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
     delivery_id CONSTANT bigint := greatest(state.last_delivery + 1, (date_part('epoch', clock_timestamp()) * 1e6)::bigint);
     records     CONSTANT int := last_seq - state.after_seq;
+    new_cursors CONSTANT bigint[] := CASE WHEN state.is_ordered THEN array_fill(last_seq, ARRAY[10]) ELSE state.cursors[:5] || last_seq || state.cursors[7:] END;
 BEGIN
     IF NOT pg_try_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, partition)) THEN
         RETURN NULL;
     END IF;
     UPDATE __SCHEMA__.__PREFIX___kafka_queue_state s
        SET version = s.version + 1, generation = (s.version + 1) / 16, last_delivery = delivery_id, is_dirty = true,
-           cursors[6] = last_seq, deliveries = state.deliveries || delivery_id
+           cursors = new_cursors, deliveries = state.deliveries || delivery_id
      WHERE s.ctid = state.location AND s.queue_id + 0 = state.queue_id AND s.version = state.version;
     RETURN CASE WHEN FOUND THEN __SCHEMA__.__PREFIX___kafka_queue_deliver(
-        state.queue_id, delivery_id, int8multirange(int8range(state.after_seq + 1, last_seq + 1)), records, 5, 1, lock_time, member, NULL, NULL, NULL) END;
+        state.queue_id, delivery_id, int8multirange(int8range(state.after_seq + 1, last_seq + 1)), records, 5, 1, lock_time, member, NULL, key_seqs, key_hashes) END;
 END
 $$;
 
@@ -206,8 +207,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_fast_take_keys(grp 
     OUT receipt_prefix text, OUT records int)
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
-    new_id CONSTANT bigint := greatest(state.last_delivery + 1, (date_part('epoch', clock_timestamp()) * 1e6)::bigint);
-    next   record;
+    next record;
 BEGIN
     IF state.deliveries IS NULL OR state.after_seq <> ANY (state.cursors) THEN
         RETURN;
@@ -236,16 +236,9 @@ BEGIN
     IF NOT FOUND THEN
         RETURN;
     END IF;
-    UPDATE __SCHEMA__.__PREFIX___kafka_queue_state s
-       SET version = s.version + 1, generation = (s.version + 1) / 16, last_delivery = new_id, is_dirty = true,
-           cursors = array_fill(state.after_seq + next.records, ARRAY[10]), deliveries = state.deliveries || new_id
-     WHERE s.ctid = state.location AND s.queue_id + 0 = state.queue_id AND s.version = state.version;
-    records := next.records * FOUND::int;
-    IF FOUND THEN
-        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_key d WHERE d.ctid = ANY (ARRAY(
-            SELECT k.location FROM __SCHEMA__.__PREFIX___kafka_queue_keys(state.queue_id) k WHERE k.delivery_id <> ALL (state.deliveries)));
-        receipt_prefix := __SCHEMA__.__PREFIX___kafka_queue_deliver(state.queue_id, new_id, int8multirange(int8range(state.after_seq + 1, state.after_seq + records + 1)), records,
-            5, 1, lock_time, NULL, NULL, next.seqs, next.hashes);
-    END IF;
+    receipt_prefix := __SCHEMA__.__PREFIX___kafka_queue_fast_take(grp, topic, partition, state, state.after_seq + next.records, lock_time, NULL, next.seqs, next.hashes);
+    records := CASE WHEN receipt_prefix IS NULL THEN 0 ELSE next.records END;
+    DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_key d WHERE records > 0 AND d.ctid = ANY (ARRAY(
+        SELECT k.location FROM __SCHEMA__.__PREFIX___kafka_queue_keys(state.queue_id) k WHERE k.delivery_id <= state.last_delivery AND k.delivery_id <> ALL (state.deliveries)));
 END
 $$;

@@ -68,11 +68,9 @@ $$;
 -- For redriven and retained records, delays that have passed, and a clock that was set back.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_lower_floor()
 RETURNS trigger
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET enable_seqscan = off
 SET enable_bitmapscan = off
-SET jit = off
 AS $$
 DECLARE
     below record;

@@ -160,10 +160,7 @@ $$;
 -- Hands an idle queue over, and still denies this lease, which the worker chose before it could see the result.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_admits_worker(grp text, topic bigint, partition int, seq bigint)
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 DECLARE
     lock_key CONSTANT bigint := __SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, partition);
     rules    CONSTANT record := __SCHEMA__.__PREFIX___kafka_queue_rules(grp, (SELECT t.topic_name FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = topic));

@@ -90,6 +90,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_add_to_keys(queue _
 RETURNS void
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
+    since      CONSTANT timestamptz := __SCHEMA__.__PREFIX___kafka_queue_since((__SCHEMA__.__PREFIX___kafka_queue_log(queue.topic_id, queue.partition_id, false)).layout, lower(seqs), 5);
     key_hashes bigint[];
 BEGIN
     WITH inserted AS (
@@ -98,7 +99,7 @@ BEGIN
                int8multirange(r.seqs * int8range(m.first_seq, m.seq + 1)), CASE WHEN NOT m.is_batch THEN __SCHEMA__.__PREFIX___kafka_queue_key_hash(m.key) END,
                m.deliver_at > now() IS TRUE
           FROM (SELECT unnest($2) AS seqs) r, __SCHEMA__.__PREFIX___kafka_queue_window(queue.topic_id, queue.partition_id, NULL, lower(r.seqs) - 1,
-               (upper(r.seqs) - lower(r.seqs))::int, '-infinity', 'infinity', true, false) m
+               (upper(r.seqs) - lower(r.seqs))::int, since, 'infinity', true, false) m
          WHERE m.first_seq < upper(r.seqs) AND m.priority IS NOT NULL
         RETURNING w.key_hash)
     SELECT array_agg(DISTINCT i.key_hash) INTO key_hashes FROM inserted i WHERE i.key_hash IS NOT NULL;

@@ -98,14 +98,6 @@ LANGUAGE sql STABLE AS $$
     SELECT array_fill(CASE WHEN $3 < (SELECT p.log_start_seq FROM __SCHEMA__.__PREFIX___kafka_partition p WHERE p.topic_id = $1 AND p.partition_id = $2) THEN 0 ELSE $3 END, ARRAY[10])
 $$;
 
--- step: whether a partition may get another queue
--- False while a transaction cancels one of its jobs, because that transaction cannot lock a queue that does not exist yet.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_may_create(topic bigint, partition int)
-RETURNS boolean
-LANGUAGE sql VOLATILE AS $$
-    SELECT pg_try_advisory_xact_lock_shared(__SCHEMA__.__PREFIX___kafka_queue_lock_key('', $1, $2))
-$$;
-
 -- step: opening a queue
 -- Creates the queue, takes it back from pgQueue workers, or follows a change of its offset. The caller holds its lock. Returns
 -- NULL if that change must wait for a worker's transaction.
@@ -171,10 +163,7 @@ $$;
 -- Offsets that belong to no queue, a worker's registration and leases all show that other readers have used the group.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_is_started(grp text, topic bigint)
 RETURNS boolean
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql STABLE {INDEX_PLANS} AS $$
 BEGIN
     IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue q WHERE q.consumer_group = grp AND q.topic_id = topic AND q.partition_id = -1) THEN
         RETURN true;
@@ -192,10 +181,7 @@ $$;
 -- step: the first use of a topic by a share consumer
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_start(grp text, topic bigint, start_offsets bigint[])
 RETURNS void
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 BEGIN
     PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(grp, topic, -1));
     IF (SELECT __SCHEMA__.__PREFIX___kafka_queue_is_started(grp, topic)) THEN
@@ -212,10 +198,7 @@ $$;
 -- step: resetting the start offset of a partition
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_reset(grp text, topic bigint, partition int, start_offset bigint)
 RETURNS void
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 DECLARE
     queue CONSTANT bigint := __SCHEMA__.__PREFIX___kafka_queue_new_id();
     seq   CONSTANT bigint := greatest(start_offset, 0);
@@ -246,10 +229,7 @@ $$;
 -- Of one topic, or of all if topic is NULL. Returns the number of rows deleted from kafka_queue.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_delete(grp text, topic bigint)
 RETURNS bigint
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 DECLARE
     topics  bigint[];
     deleted bigint;
@@ -292,10 +272,7 @@ $$;
 -- step: the queues that need a sweep
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_unswept()
 RETURNS SETOF bigint
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql STABLE {INDEX_PLANS} AS $$
 BEGIN
     RETURN QUERY SELECT q.id FROM __SCHEMA__.__PREFIX___kafka_queue q, __SCHEMA__.__PREFIX___kafka_queue_needs_sweep(q) WHERE q.partition_id >= 0;
 END
@@ -306,10 +283,7 @@ $$;
 -- with an older snapshot could not acquire.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_sweep(queue_id bigint)
 RETURNS void
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 DECLARE
     queue __SCHEMA__.__PREFIX___kafka_queue;
     saved __SCHEMA__.__PREFIX___kafka_queue_state;
@@ -355,10 +329,7 @@ $$;
 -- Returns the seqs of those that are still in the log. Their delivery count restarts.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_requeue(queue_id bigint, seqs bigint[])
 RETURNS bigint[]
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 DECLARE
     queue      __SCHEMA__.__PREFIX___kafka_queue;
     state      __SCHEMA__.__PREFIX___kafka_queue_state;

@@ -68,15 +68,8 @@ BEGIN
 END
 $$;
 
--- step: the part of a receipt that precedes the record's seq
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_receipt_prefix(queue_id bigint, delivery_id bigint, location tid)
-RETURNS text
-LANGUAGE sql STABLE AS $$
-    SELECT $1::text || '.' || $2::text || '.' || translate($3::text, ',()', '.') || ':'
-$$;
-
 -- step: inserting a delivery
--- Returns its receipt prefix.
+-- Returns the part of a receipt that precedes the record's seq.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_deliver(
     queue_id bigint, id bigint, seqs int8multirange, records int, priority int, delivery_count int, lock_time interval, member text,
     last_error text, key_seqs bigint[], key_hashes bigint[])
@@ -90,7 +83,7 @@ BEGIN
     IF key_seqs IS NOT NULL THEN
         INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_key VALUES ($1, $2, $10, $11);
     END IF;
-    RETURN __SCHEMA__.__PREFIX___kafka_queue_receipt_prefix(queue_id, id, location);
+    RETURN queue_id::text || '.' || id::text || '.' || translate(location::text, ',()', '.') || ':';
 END
 $$;
 
@@ -112,8 +105,8 @@ DECLARE
     stored    record;
     open      record;
     waiting   record;
-    scanned   record;
-    keyed     record;
+    key_seqs  bigint[];
+    hashes    bigint[];
     after_seq bigint;
     is_last   boolean := false;
     has_freed boolean := false;
@@ -142,7 +135,8 @@ BEGIN
     queue := stored.q;
     state := stored.s;
     IF state.is_handed_over IS NOT FALSE OR stored.offset_value <> state.published_seq THEN
-        IF queue.id IS NULL AND NOT (__SCHEMA__.__PREFIX___kafka_queue_announce_creation(grp) AND __SCHEMA__.__PREFIX___kafka_queue_may_create(topic, partition)) THEN
+        -- A transaction that cancels a job holds the second lock, because it cannot lock a queue that does not exist yet.
+        IF queue.id IS NULL AND NOT (__SCHEMA__.__PREFIX___kafka_queue_announce_creation(grp) AND pg_try_advisory_xact_lock_shared(__SCHEMA__.__PREFIX___kafka_queue_lock_key('', topic, partition))) THEN
             RETURN;
         END IF;
         state := __SCHEMA__.__PREFIX___kafka_queue_open(grp, topic, partition);
@@ -207,29 +201,20 @@ BEGIN
     END IF;
     IF max_records > 0 AND max_bytes > 0 AND NOT is_last AND after_seq + 1 < end_seq THEN
         IF is_ordered THEN
-            keyed := __SCHEMA__.__PREFIX___kafka_queue_scan_by_key(queue.id, layout, priority, state.cursors, after_seq, end_seq, max_records, max_bytes, deadline);
-            SELECT keyed.seqs, keyed.records, keyed.bytes, keyed.since, keyed.until, keyed.is_overdue, array_agg(greatest(c, keyed.last_seq))
-              INTO seqs, records, bytes, since, until, is_final, state.cursors FROM unnest(state.cursors) c;
+            SELECT k.seqs, k.records, k.bytes, k.since, k.until, k.is_overdue, k.key_seqs, k.key_hashes, ARRAY(SELECT greatest(unnest(state.cursors), k.last_seq))
+              INTO seqs, records, bytes, since, until, is_final, key_seqs, hashes, state.cursors
+              FROM __SCHEMA__.__PREFIX___kafka_queue_scan_by_key(queue.id, layout, priority, state.cursors, after_seq, end_seq, max_records, max_bytes, deadline) k;
         ELSE
-            scanned := __SCHEMA__.__PREFIX___kafka_queue_scan(layout, priority, after_seq, end_seq, max_records, max_bytes, is_read_committed, whole_batches, queue.id, deadline);
-            seqs := scanned.seqs;
-            records := scanned.records;
-            bytes := scanned.bytes;
-            since := scanned.since;
-            until := scanned.until;
-            is_final := scanned.is_overdue;
-            state.cursors[priority + 1] := scanned.last_seq;
+            SELECT * INTO seqs, records, bytes, after_seq, since, until, is_final
+              FROM __SCHEMA__.__PREFIX___kafka_queue_scan(layout, priority, after_seq, end_seq, max_records, max_bytes, is_read_committed, whole_batches, queue.id, deadline);
+            state.cursors[priority + 1] := after_seq;
         END IF;
         receipt_prefix := NULL;
         IF records > 0 THEN
             delivery_count := 1;
             state.last_delivery := greatest(state.last_delivery + 1, date_part('epoch', clock_timestamp()) * 1e6);
             state.deliveries := state.deliveries || state.last_delivery;
-            IF is_ordered THEN
-                receipt_prefix := __SCHEMA__.__PREFIX___kafka_queue_deliver(queue.id, state.last_delivery, seqs, records, priority, 1, lock_time, member, NULL, keyed.key_seqs, keyed.key_hashes);
-            ELSE
-                receipt_prefix := __SCHEMA__.__PREFIX___kafka_queue_deliver(queue.id, state.last_delivery, seqs, records, priority, 1, lock_time, member, NULL, NULL, NULL);
-            END IF;
+            receipt_prefix := __SCHEMA__.__PREFIX___kafka_queue_deliver(queue.id, state.last_delivery, seqs, records, priority, 1, lock_time, member, NULL, key_seqs, hashes);
         END IF;
         IF records > 0 OR is_final THEN
             RETURN NEXT;

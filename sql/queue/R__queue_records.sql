@@ -78,10 +78,7 @@ RETURNS TABLE (seq bigint, flags int, "timestamp" bigint, routing_key text, kafk
     headers jsonb, batch_records int)
 LANGUAGE sql STABLE AS $$
     SELECT m.seq, m.flags, m."timestamp", m.routing_key, m.kafka_key, m.payload, m.compression, m.headers, m.batch_records
-      FROM (SELECT) one LEFT JOIN LATERAL __SCHEMA__.__PREFIX___kafka_log_layout($1, $2) l ON true, LATERAL (
-           (SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_rows_between($1, $2, $3, __SCHEMA__.__PREFIX___kafka_queue_since(l, lower($3), 5), least(__SCHEMA__.__PREFIX___kafka_queue_until(l, upper($3) - 1), l.recent_from)))
-           UNION ALL
-           SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_rows_between($1, $2, $3, l.recent_from, 'infinity') ORDER BY 1) m
+      FROM __SCHEMA__.__PREFIX___kafka_log_times($1, $2, $3) t, __SCHEMA__.__PREFIX___kafka_queue_rows_between($1, $2, $3, t.since, t.until) m ORDER BY 1
 $$;
 
 -- step: decoded records, in offset order
@@ -105,11 +102,11 @@ LANGUAGE sql STABLE AS $$
             WHERE m.flags & {FLAG_BATCH} <> 0) decoded
 $$;
 
--- step: decoded records from all time partitions
+-- step: the same within the bounds of the log's layout, in no particular order
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_records(topic_id bigint, partition_id int, seqs int8multirange)
 RETURNS TABLE (seq bigint, "timestamp" bigint, key bytea, value bytea, headers jsonb)
 LANGUAGE sql STABLE AS $$
-    SELECT * FROM __SCHEMA__.__PREFIX___kafka_queue_records_between($1, $2, $3, '-infinity', 'infinity')
+    SELECT r.* FROM __SCHEMA__.__PREFIX___kafka_log_times($1, $2, range_merge($3)) t, __SCHEMA__.__PREFIX___kafka_queue_records_between($1, $2, $3, t.since, t.until) r
 $$;
 
 -- step: the records of a set that retention has kept below the log start (queues.md section 7)

@@ -6,10 +6,7 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_share_acquire(
     grp text, member text, topic_id bigint, partitions int[], max_records int, max_bytes bigint, lock_ms int, max_locks int,
     is_read_committed boolean, whole_batches boolean)
 RETURNS TABLE (partition_id int, first_offset bigint, last_offset bigint, delivery_count int)
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 #variable_conflict use_column
 DECLARE
     source record;
@@ -40,7 +37,7 @@ BEGIN
         HAVING bool_and(m.is_plain) AND sum((m.seq - m.after_seq)::int) = max(m.seq) - state.after_seq
            AND (sum(m.bytes) <= max_bytes OR count(*) = 1);
         EXIT fast_path WHEN NOT FOUND;
-        EXIT fast_path WHEN __SCHEMA__.__PREFIX___kafka_queue_fast_take(grp, topic_id, chosen, state, taken.last_seq, lock_ms * interval '1 millisecond', member) IS NULL;
+        EXIT fast_path WHEN __SCHEMA__.__PREFIX___kafka_queue_fast_take(grp, topic_id, chosen, state, taken.last_seq, lock_ms * interval '1 millisecond', member, NULL, NULL) IS NULL;
         partition_id := chosen;
         first_offset := state.after_seq;
         last_offset := taken.last_seq - 1;
@@ -81,10 +78,7 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_share_acknowledge(
     grp text, member text, topic_id bigint, partition_id int, first_offsets bigint[], last_offsets bigint[], types smallint[], lock_ms int)
 RETURNS text
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 DECLARE
     -- Indexed by type + 1: gap, accept, release, reject, renew.
     by_type    int8multirange[] := array_fill('{}'::int8multirange, ARRAY[5]);
@@ -185,10 +179,7 @@ $$;
 -- step: closing a share session
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_share_release(grp text, member text)
 RETURNS void
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 DECLARE
     held record;
 BEGIN
@@ -210,10 +201,7 @@ $$;
 -- step: DescribeShareGroupOffsets
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_share_offsets(grp text)
 RETURNS TABLE (topic_id bigint, partition_id int, start_offset bigint, lag bigint)
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql STABLE {INDEX_PLANS} AS $$
 BEGIN
     RETURN QUERY
     SELECT p.topic_id, p.partition_id,

@@ -268,10 +268,7 @@ LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    IF TG_RELID <> '__SCHEMA__.__PREFIX___kafka_queue'::regclass OR TG_OP <> 'DELETE' THEN
-        RAISE EXCEPTION 'trigger % on table % calls a function that is reserved for DELETE on __PREFIX___kafka_queue',
-            TG_NAME, TG_RELID::regclass USING ERRCODE = 'insufficient_privilege';
-    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_trigger(TG_RELID = '__SCHEMA__.__PREFIX___kafka_queue'::regclass AND TG_OP = 'DELETE', TG_NAME, TG_RELID);
     IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___topic t WHERE t.id = OLD.topic_id) THEN
         PERFORM pg_advisory_xact_lock(__SCHEMA__.__PREFIX___kafka_queue_lock_key(OLD.consumer_group, OLD.topic_id, OLD.partition_id));
         DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_state s WHERE s.queue_id = OLD.id;
@@ -292,8 +289,6 @@ BEGIN
     RETURN NULL;
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_queue_deleted() FROM PUBLIC;
 
 CREATE OR REPLACE TRIGGER __PREFIX___kafka_queue_deleted AFTER DELETE ON __SCHEMA__.__PREFIX___kafka_queue
     FOR EACH ROW EXECUTE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_deleted();

@@ -26,15 +26,10 @@ BEGIN
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_recovery_epoch FROM PUBLIC;
-
 -- step: the log end offset of every partition
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_end_offsets()
 RETURNS TABLE (topic_id bigint, partition_id int, key text, end_offset bigint)
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE sql STABLE {NO_JIT} AS $$
     SELECT t.id, p.id, t.id || ':' || p.id, e.next_seq - 1
       FROM __SCHEMA__.__PREFIX___topic t
      CROSS JOIN LATERAL generate_series(0, t.partition_count - 1) AS p(id)
@@ -50,10 +45,7 @@ LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    IF TG_RELID <> '__SCHEMA__.__PREFIX___message'::regclass THEN
-        RAISE EXCEPTION 'this trigger function cannot be used on table %', TG_RELID::regclass
-            USING ERRCODE = 'insufficient_privilege';
-    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_trigger(TG_RELID = '__SCHEMA__.__PREFIX___message'::regclass, TG_NAME, TG_RELID);
     IF __SCHEMA__.__PREFIX___kafka_recovery_epoch() IS NOT NULL THEN
         RETURN NULL;
     END IF;
@@ -71,8 +63,6 @@ BEGIN
     RETURN NULL;
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_save_ends FROM PUBLIC;
 
 CREATE OR REPLACE TRIGGER __PREFIX___kafka_save_ends BEFORE INSERT ON __SCHEMA__.__PREFIX___message
     FOR EACH STATEMENT WHEN (current_setting('pgqueue.is_gateway', true) IS DISTINCT FROM 'on')
@@ -100,9 +90,7 @@ $$;
 -- clock: seconds since 2025.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_start_epoch(known_leader_epoch int)
 RETURNS void
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE {NO_JIT} AS $$
 DECLARE
     clock CONSTANT int := least(floor(extract(epoch FROM clock_timestamp())) - 1735689600, 2100000000);
     new_epoch int;
@@ -138,9 +126,7 @@ $$;
 -- the file system keeps both. NULL if the role or the platform does not allow the calls.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_data_files()
 RETURNS text
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE {NO_JIT} AS $$
 BEGIN
     RETURN extract(epoch FROM (pg_stat_file('PG_VERSION', false)).change)::bigint
            || ':' || left(pg_walfile_name(pg_current_wal_lsn()), 8);
@@ -151,9 +137,7 @@ $$;
 
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_save_server_identity()
 RETURNS void
-LANGUAGE sql VOLATILE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql VOLATILE {NO_JIT} AS $$
     DELETE FROM __SCHEMA__.__PREFIX___kafka_server_identity WHERE only_row;
     INSERT INTO __SCHEMA__.__PREFIX___kafka_server_identity (recovery_id, database_oid, written_by, written_at, major_version, data_files)
     SELECT c.recovery_id, __SCHEMA__.__PREFIX___kafka_database_oid(), pg_current_xact_id()::xid, clock_timestamp(),
@@ -164,9 +148,7 @@ $$;
 -- Whether the server runs on the files of the last recovery; NULL if that is unknown, as after pg_upgrade.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_has_same_files()
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE {NO_JIT} AS $$
 DECLARE
     files CONSTANT text := __SCHEMA__.__PREFIX___kafka_data_files();
     saved record;
@@ -192,9 +174,7 @@ $$;
 -- The arguments are those of kafka_recover.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_is_restart(known_recovery_epoch int, known_leader_epoch int)
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE {NO_JIT} AS $$
 DECLARE
     stored      record;
     has_marker  boolean;
@@ -227,9 +207,7 @@ $$;
 -- After a restart, the gateways that are still running get a few seconds to object, and the others are not needed.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_require_confirmation()
 RETURNS void
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE {NO_JIT} AS $$
 DECLARE
     instances  uuid[];
     is_restart boolean;
@@ -256,10 +234,7 @@ $$;
 -- Runs it if it is due, and returns the recovery epoch. The arguments are the epochs that the calling gateway has used, or NULL.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_recover(known_recovery_epoch int, known_leader_epoch int)
 RETURNS int
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 DECLARE
     new_id CONSTANT uuid := gen_random_uuid();
     current_epoch int := __SCHEMA__.__PREFIX___kafka_recovery_epoch();
@@ -303,8 +278,6 @@ BEGIN
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_recover FROM PUBLIC;
-
 -- step: the identity of a server whose last recovery did not save it
 SELECT __SCHEMA__.__PREFIX___kafka_save_server_identity()
  WHERE __SCHEMA__.__PREFIX___kafka_recovery_epoch() IS NOT NULL
@@ -316,8 +289,7 @@ SELECT __SCHEMA__.__PREFIX___kafka_save_server_identity()
 -- the row is rejected: the epoch history does not depend on it.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_skip_offsets(topic bigint, partition int, end_offset bigint)
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET lock_timeout = '500ms'
 AS $$
 BEGIN
@@ -332,21 +304,5 @@ BEGIN
     RETURN true;
 EXCEPTION WHEN OTHERS THEN
     RETURN false;
-END
-$$;
-
--- step: privileges of existing gateway roles
-DO $$
-DECLARE
-    gateway regrole;
-BEGIN
-    FOR gateway IN SELECT a.grantee FROM pg_class c, aclexplode(c.relacl) a
-                    WHERE c.oid = '__SCHEMA__.__PREFIX___kafka_cluster'::regclass
-                      AND a.privilege_type = 'UPDATE' AND a.grantee NOT IN (0, c.relowner)
-                    UNION SELECT member FROM pg_auth_members WHERE roleid = 'pg_write_all_data'::regrole LOOP
-        EXECUTE format('GRANT SELECT ON __SCHEMA__.__PREFIX___kafka_epoch, __SCHEMA__.__PREFIX___kafka_epoch_start TO %s', gateway);
-        EXECUTE format('GRANT EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_recovery_epoch, __SCHEMA__.__PREFIX___kafka_recover,
-                            __SCHEMA__.__PREFIX___kafka_check_sequences TO %s', gateway);
-    END LOOP;
 END
 $$;

@@ -5,9 +5,7 @@
 -- Returns whether the sequence would have generated an id up to highest.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_check_sequence(id_sequence regclass, highest bigint, repair boolean)
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE STRICT
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE STRICT {NO_JIT} AS $$
 DECLARE
     is_behind boolean;
 BEGIN
@@ -35,9 +33,7 @@ $$;
 -- sequence continues from the clock: milliseconds since 2025.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_skip_topic_ids()
 RETURNS void
-LANGUAGE sql VOLATILE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql VOLATILE {NO_JIT} AS $$
     SELECT __SCHEMA__.__PREFIX___kafka_check_sequence(pg_get_serial_sequence('__SCHEMA__.__PREFIX___topic', 'id')::regclass,
                ((extract(epoch FROM clock_timestamp()) - 1735689600) * 1000)::bigint, true)
 $$;
@@ -46,10 +42,8 @@ $$;
 -- Returns the sequences that were behind. only_table: a table name without the prefix, or NULL for all tables.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_check_sequences(repair boolean, only_table text DEFAULT NULL)
 RETURNS SETOF text
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT}
 SET enable_seqscan = off
-SET jit = off
 AS $$
 DECLARE
     table_name  text;
@@ -88,8 +82,6 @@ BEGIN
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_check_sequences FROM PUBLIC;
-
 -- step: advance a restarted sequence before an insert uses it
 -- Reading the highest id for every statement would be too slow, so only a sequence near its start value is checked. In a
 -- SERIALIZABLE transaction that read could cause a serialization failure, so it is skipped there.
@@ -105,10 +97,7 @@ DECLARE
     id_sequence CONSTANT regclass := to_regclass('__SCHEMA__.__PREFIX___' || id_table || '_id_seq');
     is_taken    boolean;
 BEGIN
-    IF TG_RELID IS DISTINCT FROM to_regclass('__SCHEMA__.__PREFIX___' || TG_ARGV[0]) THEN
-        RAISE EXCEPTION 'this trigger function cannot be used on table %', TG_RELID::regclass
-            USING ERRCODE = 'insufficient_privilege';
-    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_trigger(TG_RELID = to_regclass('__SCHEMA__.__PREFIX___' || TG_ARGV[0]), TG_NAME, TG_RELID);
     IF current_setting('transaction_isolation') = 'serializable' THEN
         RETURN NEW;
     ELSIF TG_LEVEL = 'ROW' THEN
@@ -129,8 +118,6 @@ BEGIN
     RETURN NEW;
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_advance_sequence FROM PUBLIC;
 
 -- step: the trigger on content_type (brief SHARE ROW EXCLUSIVE)
 CREATE OR REPLACE TRIGGER __PREFIX___kafka_advance_sequence BEFORE INSERT ON __SCHEMA__.__PREFIX___content_type

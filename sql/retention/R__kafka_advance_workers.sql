@@ -10,10 +10,7 @@
 -- are gone. Returns how many.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_advance_workers()
 RETURNS bigint
-LANGUAGE sql VOLATILE
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE sql VOLATILE {NO_JIT} AS $$
     WITH behind AS MATERIALIZED (
         SELECT r.consumer_group, p.topic_id, p.partition_id, greatest(p.log_start_seq, coalesce(o.offset_value, 0) + 1) AS next_seq
           FROM __SCHEMA__.__PREFIX___consumer_registration r

@@ -25,9 +25,7 @@ $$;
 -- as Kafka's default. A topic that was stored as batches joins in when they are rows.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_compacted_topics()
 RETURNS TABLE (topic_id bigint, partition_count int, min_lag interval, tombstones_live interval)
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql STABLE {NO_JIT} AS $$
     SELECT t.id, t.partition_count,
            CASE WHEN config->>'min.compaction.lag.ms' ~ '^[+]?[0-9]+$'
                 THEN least((config->>'min.compaction.lag.ms')::numeric, 3155760000000)::bigint ELSE {DEFAULT_MIN_COMPACTION_LAG_MS} END * interval '1 millisecond',
@@ -58,14 +56,10 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_remove_superseded(
     topic bigint, partition int, seqs bigint[], enqueued timestamptz[], by_seqs bigint[], by_enqueued timestamptz[])
 RETURNS bigint
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {INDEX_SCANS}
 SET work_mem = '32MB'
-SET plan_cache_mode = force_generic_plan
 SET enable_hashjoin = off
 SET enable_mergejoin = off
-SET enable_seqscan = off
-SET jit = off
 AS $$
 DECLARE
     gone record;
@@ -112,10 +106,8 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_compact_records(
     topic bigint, partition int, at timestamptz, since timestamptz, until timestamptz, most int,
     OUT deleted bigint, OUT is_done boolean)
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET enable_seqscan = off
-SET jit = off
 AS $$
 DECLARE
     done bigint;
@@ -183,10 +175,8 @@ $$;
 -- the end. Returns how many. A sink that missed a tombstone would keep its row, so unread ones are retained.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_delete_tombstones(topic bigint, before timestamptz)
 RETURNS bigint
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET plan_cache_mode = force_generic_plan
-SET jit = off
 AS $$
 DECLARE
     old     record;
@@ -224,10 +214,8 @@ $$;
 -- Once a day: all keys of the topic are read.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_sweep_compacted(topic bigint, before timestamptz)
 RETURNS void
-LANGUAGE sql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE sql VOLATILE {NO_JIT}
 SET work_mem = '32MB'
-SET jit = off
 AS $$
     WITH gone AS (
         DELETE FROM __SCHEMA__.__PREFIX___kafka_compacted_key k USING __SCHEMA__.__PREFIX___kafka_partition p
@@ -255,10 +243,7 @@ $$;
 -- is still recognised.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_compact(
     at timestamptz, floor interval, topic bigint, INOUT "position" int, OUT deleted bigint)
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE {NO_JIT} AS $$
 DECLARE
     enough  CONSTANT timestamptz := clock_timestamp() + interval '100 milliseconds';
     rule    record;
@@ -329,10 +314,8 @@ $$;
 -- What was remembered of at most `most` keys is deleted; returns how many.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_forget_compaction(most bigint)
 RETURNS bigint
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET plan_cache_mode = force_generic_plan
-SET jit = off
 AS $$
 DECLARE
     old     bigint;

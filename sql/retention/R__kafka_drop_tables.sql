@@ -5,10 +5,7 @@
 -- One row is enough, so the topics should be sorted by retention. NULL if another session has dropped or locked the table.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_has_needed_rows(relation regclass, topic_ids bigint[])
 RETURNS boolean
-LANGUAGE plpgsql STABLE STRICT
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE plpgsql STABLE STRICT {NO_JIT} AS $$
 DECLARE
     is_needed boolean;
 BEGIN
@@ -29,9 +26,7 @@ $$;
 -- step: whether a table has no needed row
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_is_expired(relation regclass)
 RETURNS boolean
-LANGUAGE sql STABLE STRICT
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql STABLE STRICT {NO_JIT} AS $$
     SELECT NOT __SCHEMA__.__PREFIX___kafka_has_needed_rows($1, ARRAY(
         SELECT t.id FROM __SCHEMA__.__PREFIX___topic t WHERE t.kafka_deleted_at IS NULL ORDER BY nullif(t.retention_max_age_seconds, 0) DESC NULLS FIRST))
 $$;
@@ -40,10 +35,8 @@ $$;
 -- A skip scan, which costs one lookup per log. start_seq is NULL if the topic is deleted.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_table_logs(relation regclass)
 RETURNS TABLE (topic_id bigint, partition_id int, last_seq bigint, start_seq bigint)
-LANGUAGE plpgsql STABLE STRICT
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql STABLE STRICT {NO_JIT}
 SET enable_seqscan = off
-SET jit = off
 AS $$
 BEGIN
     RETURN QUERY EXECUTE format('
@@ -64,10 +57,7 @@ $$;
 -- too, without its content, because pgQueue clients continue from it.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_vacate(relation regclass, lower_at timestamptz, upper_at timestamptz)
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE {NO_JIT} AS $$
 BEGIN
     IF NOT __SCHEMA__.__PREFIX___kafka_queue_move_retained(lower_at, upper_at) THEN
         RETURN false;
@@ -105,10 +95,8 @@ $$;
 -- session has removed it or a user's object depends on it. Only writers of this table wait for the check, and all others for the drop.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_drop_expired(time_partition regclass)
 RETURNS text
-LANGUAGE plpgsql VOLATILE STRICT
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE STRICT {NO_JIT}
 SET lock_timeout = '500ms'
-SET jit = off
 AS $$
 DECLARE
     old record;
@@ -163,9 +151,7 @@ $$;
 -- minutes, and the empty table of a retention class for a whole interval.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_ended_time_partitions(at timestamptz)
 RETURNS SETOF regclass
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql STABLE {NO_JIT} AS $$
     SELECT l.relation FROM __SCHEMA__.__PREFIX___kafka_leaf_tables() l JOIN pg_class c ON c.oid = l.relation
      WHERE l.upper_at <= at - interval '10 minutes' AND pg_has_role(c.relowner, 'USAGE')
        AND CASE WHEN l.relation <> l.time_partition AND l.upper_at > at - (SELECT __SCHEMA__.__PREFIX___kafka_partition_width()) THEN pg_relation_size(l.relation) > 0 ELSE true END
@@ -177,8 +163,7 @@ $$;
 -- their text, in which other date styles use ambiguous names of time zones.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_drop_time_partition(at timestamptz)
 RETURNS text
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET datestyle = ISO
 AS $$
 DECLARE

@@ -7,13 +7,11 @@
 -- step: what each topic keeps
 -- retention_max_age_seconds and retention.ms are one fact: while they agree, the one in milliseconds is the more exact;
 -- where SQL has changed the column, the column counts. in_batches: expired rows are deleted one by one. Otherwise they wait
--- until their table is dropped, which leaves no dead rows.
+-- until their table is dropped, which leaves no dead rows. With a limit below one interval, they wait only while that table is small.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_retention_policies()
 RETURNS TABLE (topic_id bigint, topic_name text, partition_count int, max_age interval, partition_bytes bigint,
     topic_bytes bigint, topic_rows bigint, is_aggressive boolean, in_batches boolean)
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql STABLE {NO_JIT} AS $$
     WITH policy AS (
         SELECT t.id, t.topic_name, t.partition_count, t.aggressive_retention,
                CASE WHEN t.retention_max_age_seconds > 0 AND config.deletes THEN
@@ -39,10 +37,14 @@ AS $$
                + (SELECT max(p.upper_at - p.lower_at) FROM __SCHEMA__.__PREFIX___kafka_time_partitions() p
                    WHERE isfinite(p.lower_at) AND isfinite(p.upper_at)) AS longest
           FROM policy
+    ), current_tables AS MATERIALIZED (
+        SELECT l.topic_ids, pg_total_relation_size(l.relation) AS bytes FROM __SCHEMA__.__PREFIX___kafka_leaf_tables() l WHERE now() <@ tstzrange(l.lower_at, l.upper_at)
     )
     SELECT id, topic_name, partition_count, max_age, partition_bytes, topic_bytes, topic_rows, aggressive_retention,
            aggressive_retention OR num_nonnulls(partition_bytes, topic_bytes, topic_rows) > 0
-               OR (table_age.longest <= max_age * 1.25 OR max_age >= (SELECT __SCHEMA__.__PREFIX___kafka_partition_width() WHERE __SCHEMA__.__PREFIX___kafka_can_divide())) IS NOT TRUE
+               OR (table_age.longest <= max_age * 1.25 OR (SELECT __SCHEMA__.__PREFIX___kafka_can_divide()) AND (max_age >= (SELECT __SCHEMA__.__PREFIX___kafka_partition_width())
+                   OR max_age >= '1 hour' AND (SELECT c.bytes FROM current_tables c WHERE id = ANY (c.topic_ids) IS NOT FALSE
+                                                ORDER BY c.topic_ids LIMIT 1) <= 1024 * 1024 * 1024)) IS NOT TRUE
                OR NOT can_drop.all_rows
       FROM policy, table_age,
            -- Not those of a default partition, none by a role that does not own the table, and none while DDL is suspended.
@@ -55,9 +57,7 @@ $$;
 -- Includes kafka_has_segments because a conversion changes the size of the log.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_policy_fingerprint(topic bigint)
 RETURNS text
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql STABLE {NO_JIT} AS $$
 BEGIN
     RETURN (SELECT hashtextextended(ROW(t.retention_max_age_seconds, t.max_rows_per_topic, t.max_total_payload_bytes,
                        t.aggressive_retention, t.kafka_has_segments, __SCHEMA__.__PREFIX___kafka_topic_defaults() || t.kafka_config)::text, 0)
@@ -70,9 +70,7 @@ $$;
 -- what the next functions go by: the topic's row of _kafka_retention_policies.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_retention_steps()
 RETURNS TABLE (topic_id bigint, topic_name text, first_partition int, last_partition int, rules jsonb)
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql STABLE {NO_JIT} AS $$
     SELECT p.topic_id, p.topic_name, k.first, least(k.first + size.partitions, p.partition_count) - 1,
            to_jsonb(p) || jsonb_build_object('fingerprint', __SCHEMA__.__PREFIX___kafka_policy_fingerprint(p.topic_id))
       FROM __SCHEMA__.__PREFIX___kafka_retention_policies() p
@@ -87,18 +85,6 @@ AS $$
         OR EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_partition l WHERE l.topic_id = p.topic_id AND l.purged_seq > (
                SELECT min(r.seq) FROM __SCHEMA__.__PREFIX___kafka_queue_retained r WHERE r.topic_id = l.topic_id AND r.partition_id = l.partition_id))
      ORDER BY p.topic_name, k.first
-$$;
-
--- step: since when a topic is to be looked at
--- Its rows from before are what they were at the last look, which went by the same rules. A transaction may have begun ten
--- minutes before its rows are to be seen.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_looked_at(topic bigint, by_rules jsonb)
-RETURNS timestamptz
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT coalesce((SELECT r.looked_at - interval '10 minutes' FROM __SCHEMA__.__PREFIX___kafka_retention r
-                      WHERE r.topic_id = topic AND r.rules = by_rules), '-infinity')
 $$;
 
 -- step: how far the registered groups are with a partition
@@ -121,10 +107,7 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_retention_candidates(
     at timestamptz, rules jsonb, first_partition int, last_partition int, since timestamptz)
 RETURNS SETOF int
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE plpgsql STABLE {NO_JIT} AS $$
 DECLARE
     topic   CONSTANT bigint := rules->>'topic_id';
     max_age CONSTANT interval := rules->>'max_age';
@@ -177,10 +160,8 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_retention_plan(
     at timestamptz, floor interval, rules jsonb, first_partition int, last_partition int)
 RETURNS TABLE (partition_id int, log_start_seq bigint, retained_seq bigint, stays boolean, reason text, is_deferred boolean,
     measured_seq bigint, bytes bigint, payload_bytes bigint, records bigint)
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql STABLE {NO_JIT}
 SET plan_cache_mode = force_generic_plan
-SET jit = off
 AS $$
 #variable_conflict use_column
 DECLARE
@@ -193,7 +174,9 @@ DECLARE
     has_limit       CONSTANT boolean := num_nonnulls(partition_bytes, topic_bytes, topic_rows) > 0;
     large_topic     CONSTANT bigint := 500000;
     large_partition CONSTANT bigint := large_topic / (rules->>'partition_count')::int;
-    since           CONSTANT timestamptz := __SCHEMA__.__PREFIX___kafka_looked_at(topic, rules);
+    -- The last run with these rules has examined the earlier rows. A transaction may begin ten minutes before its rows are visible.
+    since           CONSTANT timestamptz := coalesce((
+        SELECT r.looked_at - interval '10 minutes' FROM __SCHEMA__.__PREFIX___kafka_retention r WHERE r.topic_id = topic AND r.rules = $3), '-infinity');
     candidates      int[] := ARRAY(
         SELECT DISTINCT __SCHEMA__.__PREFIX___kafka_retention_candidates(at, rules, first_partition, last_partition, since));
 BEGIN
@@ -279,9 +262,7 @@ DROP FUNCTION IF EXISTS __SCHEMA__.__PREFIX___kafka_retained(timestamptz, interv
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_retained(
     at timestamptz, floor interval, rules jsonb, first_partition int, last_partition int)
 RETURNS TABLE (partition_id int, log_start_seq bigint, retained_seq bigint, stays boolean, reason text)
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql STABLE {NO_JIT} AS $$
     SELECT p.partition_id, p.log_start_seq, p.retained_seq, p.stays, p.reason
       FROM __SCHEMA__.__PREFIX___kafka_retention_plan(at, floor, rules, first_partition, last_partition) p
      WHERE p.retained_seq > p.log_start_seq
@@ -296,10 +277,8 @@ DROP FUNCTION IF EXISTS __SCHEMA__.__PREFIX___kafka_move_log_starts(timestamptz,
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_move_log_starts(
     at timestamptz, floor interval, rules jsonb, first_partition int, last_partition int)
 RETURNS TABLE (partition_id int, log_start_seq bigint, retained_seq bigint, reason text)
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET plan_cache_mode = force_generic_plan
-SET jit = off
 AS $$
 #variable_conflict use_column
 DECLARE
@@ -310,7 +289,7 @@ DECLARE
     allowed    bigint;
 BEGIN
     PERFORM __SCHEMA__.__PREFIX___kafka_lock_retention(false);
-    PERFORM __SCHEMA__.__PREFIX___kafka_queue_expire_retained(topic, p.id, at, at - coalesce((rules->>'max_age')::interval, __SCHEMA__.__PREFIX___kafka_queue_default_age()))
+    PERFORM __SCHEMA__.__PREFIX___kafka_queue_expire_retained(topic, p.id, at, at - coalesce((rules->>'max_age')::interval, interval '{DEFAULT_RETENTION_MS} milliseconds'))
        FROM generate_series(first_partition, last_partition) p(id)
       WHERE EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_retained k WHERE k.topic_id = topic)
         AND rules->>'fingerprint' = (SELECT __SCHEMA__.__PREFIX___kafka_policy_fingerprint(topic));
@@ -361,25 +340,14 @@ BEGIN
 END
 $$;
 
--- step: the payload bytes that one call deletes
--- Deleting a value writes about as much WAL as storing it, and producers' commits wait until that WAL is flushed.
--- The deleting functions raise work_mem so that the trigger's copy of the rows needs no temporary file on a full disk.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_max_deleted_bytes()
-RETURNS bigint
-LANGUAGE sql IMMUTABLE AS $$
-    SELECT 8 * 1024 * 1024::bigint
-$$;
-
 -- step: deleting expired rows and their leases
 -- in_range is the condition on m.enqueued_at that selects their time partition. The arrays are passed through subqueries,
--- because the planner would otherwise estimate each element.
+-- because the planner would otherwise estimate each element. With work_mem, the trigger's copy of the rows needs no temporary file.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_delete_rows(in_range text, ids bigint[], relations oid[], ctids tid[])
 RETURNS void
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET work_mem = '32MB'
 SET enable_seqscan = off
-SET jit = off
 AS $$
 DECLARE
     leased bigint[];
@@ -425,10 +393,7 @@ $$;
 DROP FUNCTION IF EXISTS __SCHEMA__.__PREFIX___kafka_delete_expired(bigint);
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_delete_expired(
     most bigint, INOUT "position" timestamptz, OUT deleted bigint)
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE {NO_JIT} AS $$
 DECLARE
     enough CONSTANT timestamptz := clock_timestamp() + interval '100 milliseconds';
     bytes  bigint := 0;
@@ -480,12 +445,12 @@ BEGIN
                          WHERE k.delete_before_seq IS NOT NULL LIMIT $1) m', part.rows)
                INTO gone USING most - deleted, EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_queue_retained);
             bytes := bytes + coalesce(gone.bytes, 0);
-            IF bytes > __SCHEMA__.__PREFIX___kafka_max_deleted_bytes() THEN
+            IF bytes > {MAX_DELETED_BYTES} THEN
                 SELECT gone.ctids[:s.n], gone.ids[:s.n], gone.topics[:s.n], gone.partitions[:s.n], gone.seqs[:s.n], gone.relations[:s.n]
                   INTO gone.ctids, gone.ids, gone.topics, gone.partitions, gone.seqs, gone.relations
                   FROM (SELECT row_number() OVER running AS n, sum(size) OVER running AS total FROM unnest(gone.sizes) size
                         WINDOW running AS (ROWS UNBOUNDED PRECEDING)) s
-                 WHERE s.total >= __SCHEMA__.__PREFIX___kafka_max_deleted_bytes() OR s.n = cardinality(gone.sizes) LIMIT 1;
+                 WHERE s.total >= {MAX_DELETED_BYTES} OR s.n = cardinality(gone.sizes) LIMIT 1;
             END IF;
             -- All at once, or topic by topic if a trigger or a foreign key of the database's owner keeps some.
             BEGIN
@@ -506,7 +471,7 @@ BEGIN
             END;
             deleted := deleted + coalesce(cardinality(gone.ids), 0);
             -- Not before something was done, however slow the server is.
-            IF deleted >= most OR bytes > __SCHEMA__.__PREFIX___kafka_max_deleted_bytes() THEN
+            IF deleted >= most OR bytes > {MAX_DELETED_BYTES} THEN
                 -- There may be more in this range. A transaction that began in it can have written after one that began in the next.
                 EXECUTE format('
                     UPDATE __SCHEMA__.__PREFIX___kafka_partition k SET deleted_seq = least(done.seq, (
@@ -543,11 +508,9 @@ $$;
 -- topic are gone, since an index scan passes by those that were deleted since the last VACUUM.
 DROP FUNCTION IF EXISTS __SCHEMA__.__PREFIX___kafka_delete_orphans(bigint);
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_delete_orphans(most bigint, OUT deleted bigint, OUT is_done boolean)
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET work_mem = '32MB'
 SET plan_cache_mode = force_generic_plan
-SET jit = off
 AS $$
 DECLARE
     enough CONSTANT timestamptz := clock_timestamp() + interval '100 milliseconds';
@@ -569,7 +532,7 @@ BEGIN
                          WHERE m.topic_id = topic.topic_id AND (m.partition_id, m.enqueue_seq) > (topic.partition_id, topic.deleted_seq)
                          ORDER BY m.partition_id, m.enqueue_seq LIMIT most - deleted) m
                 WINDOW running AS (ORDER BY m.partition_id, m.enqueue_seq ROWS UNBOUNDED PRECEDING)) m
-         WHERE m.n = most - deleted OR m.bytes >= __SCHEMA__.__PREFIX___kafka_max_deleted_bytes() LIMIT 1;
+         WHERE m.n = most - deleted OR m.bytes >= {MAX_DELETED_BYTES} LIMIT 1;
         -- Leases before messages, as pgQueue's acknowledgement locks them.
         DELETE FROM __SCHEMA__.__PREFIX___message_group_lease l USING __SCHEMA__.__PREFIX___message m
          WHERE m.topic_id = topic.topic_id AND (m.partition_id, m.enqueue_seq) > (topic.partition_id, topic.deleted_seq)

@@ -22,16 +22,12 @@ $$;
 -- step: the age limit of one topic (brief SHARE ROW EXCLUSIVE lock on topic)
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_set_effective_age()
 RETURNS trigger
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 DECLARE
     configured int;
     deletes    boolean;
 BEGIN
-    IF TG_RELID <> '__SCHEMA__.__PREFIX___topic'::regclass THEN
-        RAISE insufficient_privilege USING MESSAGE = format('trigger %s must be on the topic table', TG_NAME);
-    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_trigger(TG_RELID = '__SCHEMA__.__PREFIX___topic'::regclass, TG_NAME, TG_RELID);
     -- An assignment to the column replaces the suspended value, even an assignment of 0.
     IF TG_ARGV[0] = 'assigned' THEN
         NEW.kafka_suspended_age_seconds := NULL;
@@ -59,8 +55,6 @@ BEGIN
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_set_effective_age() FROM PUBLIC;
-
 -- Triggers fire in name order, and this one must be first.
 CREATE OR REPLACE TRIGGER __PREFIX___kafka_age_assigned
     BEFORE UPDATE OF retention_max_age_seconds ON __SCHEMA__.__PREFIX___topic
@@ -80,9 +74,7 @@ CREATE OR REPLACE TRIGGER __PREFIX___kafka_age_inserted
 -- Fires the trigger above for each topic whose columns do not match its policy.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_sync_effective_ages()
 RETURNS void
-LANGUAGE sql VOLATILE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql VOLATILE {NO_JIT} AS $$
     UPDATE __SCHEMA__.__PREFIX___topic t SET kafka_suspended_age_seconds = t.kafka_suspended_age_seconds
      WHERE CASE WHEN __SCHEMA__.__PREFIX___kafka_policy_deletes(t.kafka_config, (SELECT __SCHEMA__.__PREFIX___kafka_topic_defaults()))
                 THEN t.kafka_suspended_age_seconds IS NOT NULL ELSE t.retention_max_age_seconds <> 0 END
@@ -92,16 +84,12 @@ $$;
 -- The defaults combine several rows, so the age limit is compared before and after the whole statement.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_follow_topic_defaults()
 RETURNS trigger
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 DECLARE
     old_age int;
     new_age int;
 BEGIN
-    IF TG_RELID <> '__SCHEMA__.__PREFIX___kafka_config'::regclass THEN
-        RAISE insufficient_privilege USING MESSAGE = format('trigger %s must be on the kafka_config table', TG_NAME);
-    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_trigger(TG_RELID = '__SCHEMA__.__PREFIX___kafka_config'::regclass, TG_NAME, TG_RELID);
     new_age := coalesce(__SCHEMA__.__PREFIX___kafka_age_seconds(
         coalesce(__SCHEMA__.__PREFIX___kafka_topic_defaults()->>'retention.ms', '{DEFAULT_RETENTION_MS}')), 0);
     IF TG_WHEN = 'AFTER' THEN
@@ -120,8 +108,6 @@ BEGIN
     RETURN NULL;
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_follow_topic_defaults() FROM PUBLIC;
 
 CREATE OR REPLACE TRIGGER __PREFIX___kafka_defaults_before
     BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON __SCHEMA__.__PREFIX___kafka_config

@@ -52,10 +52,7 @@ $$;
 -- Returns false if it has stopped at the deadline. It does so only after it has finished a log, so that repeated calls come to an end.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_erase_last_rows(deadline timestamptz)
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 DECLARE
     log __SCHEMA__.__PREFIX___kafka_partition;
 BEGIN

@@ -22,18 +22,12 @@ CREATE OR REPLACE TRIGGER __PREFIX___kafka_save_initial_seq
 -- Transactions shorter than a second write nothing. SECURITY DEFINER: deleting a topic cascades to this table.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_add_retention_holds()
 RETURNS trigger
-LANGUAGE plpgsql VOLATILE SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $$
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER {NO_JIT} AS $$
 DECLARE
     ended_at CONSTANT timestamptz := clock_timestamp();
     slow     record;
 BEGIN
-    IF TG_RELID <> '__SCHEMA__.__PREFIX___kafka_transaction_partition'::regclass THEN
-        RAISE insufficient_privilege
-            USING MESSAGE = format('trigger %s must be on the kafka_transaction_partition table', TG_NAME);
-    END IF;
+    PERFORM __SCHEMA__.__PREFIX___kafka_check_trigger(TG_RELID = '__SCHEMA__.__PREFIX___kafka_transaction_partition'::regclass, TG_NAME, TG_RELID);
     FOR slow IN SELECT x.producer_id, ended_at - x.started_at AS duration FROM __SCHEMA__.__PREFIX___kafka_transaction x
                  WHERE x.producer_id = ANY (ARRAY(SELECT e.producer_id FROM ended e))
                    AND x.started_at < ended_at - interval '1 second' LOOP
@@ -52,8 +46,6 @@ BEGIN
     RETURN NULL;
 END
 $$;
-
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_add_retention_holds() FROM PUBLIC;
 
 CREATE OR REPLACE TRIGGER __PREFIX___kafka_add_retention_holds
     AFTER DELETE ON __SCHEMA__.__PREFIX___kafka_transaction_partition

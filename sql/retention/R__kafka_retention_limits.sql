@@ -45,13 +45,7 @@ $$;
 -- step: the size of a range of rows
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_measure_log(topic bigint, partition int, from_seq bigint, until_seq bigint,
     OUT bytes bigint, OUT payload_bytes bigint, OUT records bigint)
-LANGUAGE plpgsql STABLE STRICT
-SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET jit = off
-AS $$
+LANGUAGE plpgsql STABLE STRICT {INDEX_SCANS} AS $$
 BEGIN
     SELECT 0, 0, 0 INTO bytes, payload_bytes, records;
     IF from_seq < until_seq THEN
@@ -68,13 +62,7 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_cut_by_age(
     topic bigint, partition int, from_seq bigint, until_seq bigint, cutoff timestamptz)
 RETURNS bigint
-LANGUAGE plpgsql STABLE STRICT
-SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET jit = off
-AS $$
+LANGUAGE plpgsql STABLE STRICT {INDEX_SCANS} AS $$
 BEGIN
     until_seq := coalesce((SELECT m.enqueue_seq FROM __SCHEMA__.__PREFIX___message m
                             WHERE m.topic_id = topic AND m.partition_id = partition
@@ -92,13 +80,7 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_cut_by_bytes(
     topic bigint, partition int, from_seq bigint, until_seq bigint, excess bigint)
 RETURNS bigint
-LANGUAGE plpgsql STABLE STRICT
-SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET jit = off
-AS $$
+LANGUAGE plpgsql STABLE STRICT {INDEX_SCANS} AS $$
 DECLARE
     cut    bigint := from_seq;
     oldest record;
@@ -119,13 +101,7 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_cut_by_topic_limits(topic bigint, partitions int[], from_seqs bigint[],
     until_seqs bigint[], excess_payload_bytes numeric, excess_records numeric)
 RETURNS TABLE (partition_id int, seq bigint)
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
-SET plan_cache_mode = force_generic_plan
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET jit = off
-AS $$
+LANGUAGE plpgsql STABLE {INDEX_SCANS} AS $$
 BEGIN
     IF excess_payload_bytes > 0 OR excess_records > 0 THEN
         RETURN QUERY

@@ -98,10 +98,7 @@ $$;
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_retain(
     topic bigint, partition int, first_seq bigint, end_seq bigint, at timestamptz, max_age interval, reason text)
 RETURNS bigint
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 DECLARE
     due_after CONSTANT timestamptz := CASE reason WHEN 'age' THEN at - max_age ELSE at END;
     -- One statement covers many partitions, and the next run continues with the rest.
@@ -136,7 +133,7 @@ BEGIN
     INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_retained AS k
     SELECT topic, partition, s.seq, max(m.seq), max(n.needed_at), NULL, max(m.priority)
       FROM __SCHEMA__.__PREFIX___kafka_queue_needed(topic, partition, passed, at,
-               CASE WHEN reason <> 'consumed by all groups' THEN at - coalesce(max_age, __SCHEMA__.__PREFIX___kafka_queue_default_age()) END, reason <> 'size') n
+               CASE WHEN reason <> 'consumed by all groups' THEN at - coalesce(max_age, interval '{DEFAULT_RETENTION_MS} milliseconds') END, reason <> 'size') n
      CROSS JOIN LATERAL unnest(n.seqs * passed) r
      CROSS JOIN LATERAL __SCHEMA__.__PREFIX___kafka_queue_window(topic, partition, NULL, lower(r) - 1, (upper(r) - lower(r))::int, '-infinity', 'infinity', false, false) m
      CROSS JOIN LATERAL generate_series(m.first_seq, least(m.seq, upper(r) - 1)) s(seq)
@@ -156,10 +153,8 @@ $$;
 -- Those of one partition that were last needed before expires_before, or that DeleteRecords has removed.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_expire_retained(topic bigint, partition int, at timestamptz, expires_before timestamptz)
 RETURNS void
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS}
 SET work_mem = '32MB'
-{INDEX_PLANS}
 AS $$
 DECLARE
     max_rows CONSTANT int := CASE WHEN clock_timestamp() < statement_timestamp() + interval '1 second' THEN 50000 ELSE 1000 END;
@@ -210,13 +205,6 @@ BEGIN
 END
 $$;
 
--- step: how long records are retained after their due time in a topic that has no age limit
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_default_age()
-RETURNS interval
-LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
-    SELECT {DEFAULT_RETENTION_MS} * interval '1 millisecond'
-$$;
-
 -- step: whether a row of message has a retained record
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_retains_row(topic bigint, partition int, seq bigint, flags smallint, batch_records int)
 RETURNS TABLE (is_retained boolean)
@@ -229,10 +217,7 @@ $$;
 -- They keep their offsets and timestamps. Returns false if more remain.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_move_retained(lower_at timestamptz, upper_at timestamptz)
 RETURNS boolean
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
 DECLARE
     remaining int := 100000;
     log       record;
@@ -268,10 +253,7 @@ $$;
 -- Like the queue's offset, but it passes the waiting records that are not due within an hour. They are then retained separately.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_queue_passable_seq(grp text, topic bigint, partition int)
 RETURNS bigint
-LANGUAGE plpgsql STABLE
-SET search_path = pg_catalog, pg_temp
-{INDEX_PLANS}
-AS $$
+LANGUAGE plpgsql STABLE {INDEX_PLANS} AS $$
 DECLARE
     queue      record;
     log        record;

@@ -5,9 +5,7 @@
 -- By their statistics, which change when VACUUM or ANALYZE runs. A row takes at least 200 bytes with its index entries.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_shrink_candidates(ended_before timestamptz, max_bytes bigint)
 RETURNS TABLE (relation regclass, estimated_rows bigint)
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql STABLE {NO_JIT} AS $$
     SELECT p.relation, c.reltuples::bigint FROM __SCHEMA__.__PREFIX___kafka_leaf_tables() p JOIN pg_class c ON c.oid = p.relation
      WHERE p.upper_at <= ended_before AND c.relkind = 'r' AND pg_has_role(c.relowner, 'USAGE') AND c.reltuples <= max_bytes / 200
        AND (SELECT __SCHEMA__.__PREFIX___kafka_ddl_suspended_until()) IS NULL
@@ -23,11 +21,9 @@ $$;
 -- empty pages and caches the others for the rewrite.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_is_sparse(relation regclass, max_bytes bigint)
 RETURNS boolean
-LANGUAGE plpgsql STABLE STRICT
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql STABLE STRICT {NO_JIT}
 SET enable_seqscan = off
 SET enable_sort = off
-SET jit = off
 AS $$
 DECLARE
     live_bytes bigint;
@@ -49,8 +45,7 @@ $$;
 -- statement_timeout. Unlike VACUUM FULL, CLUSTER can follow an index instead of reading the empty pages.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_shrink_time_partition(relation regclass)
 RETURNS bigint
-LANGUAGE plpgsql VOLATILE STRICT
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE STRICT {NO_JIT}
 SET lock_timeout = '500ms'
 SET enable_seqscan = off
 SET enable_sort = off

@@ -4,9 +4,7 @@
 -- The rows have the alias m.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_needed_rows(relations regclass[], columns text)
 RETURNS text
-LANGUAGE sql STABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
+LANGUAGE sql STABLE {NO_JIT} AS $$
     SELECT string_agg(format('SELECT m.* FROM __SCHEMA__.__PREFIX___kafka_table_logs(%1$L) l, LATERAL (SELECT %2$s FROM %1$s m WHERE m.topic_id = l.topic_id '
                'AND m.partition_id = l.partition_id AND m.enqueue_seq >= l.start_seq ORDER BY m.enqueue_seq) m', __SCHEMA__.__PREFIX___kafka_time_partition_name(r), $2), ' UNION ALL ')
       FROM unnest($1) r
@@ -17,11 +15,9 @@ $$;
 -- quarter of the table, for a rewrite. The rows in the others are deleted, as are all expired rows if is_urgent.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_release_pinned_rows(at timestamptz, max_bytes bigint, is_urgent boolean)
 RETURNS SETOF regclass
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET datestyle = ISO
 SET enable_seqscan = off
-SET jit = off
 AS $$
 DECLARE
     width   CONSTANT interval := coalesce(__SCHEMA__.__PREFIX___kafka_partition_width(), '0');
@@ -74,10 +70,8 @@ $$;
 -- each fourfold increase of its age, until the table would exceed max_bytes.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_mergeable_tables(at timestamptz, max_bytes bigint)
 RETURNS regclass[]
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET datestyle = ISO
-SET jit = off
 AS $$
 DECLARE
     limited CONSTANT bigint[] := ARRAY(SELECT p.topic_id FROM __SCHEMA__.__PREFIX___kafka_retention_policies() p WHERE p.max_age IS NOT NULL ORDER BY p.max_age DESC);
@@ -127,12 +121,10 @@ $$;
 -- gives the copy the owner and the default privileges of the other time partitions.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_copy_tables(relations regclass[])
 RETURNS void
-LANGUAGE plpgsql VOLATILE STRICT SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE STRICT SECURITY DEFINER {NO_JIT}
 SET datestyle = ISO
 SET row_security = off
 SET enable_seqscan = off
-SET jit = off
 AS $$
 DECLARE
     copy    CONSTANT text := '__SCHEMA__.__PREFIX___kafka_copy';
@@ -164,20 +156,16 @@ EXCEPTION WHEN duplicate_table OR unique_violation OR undefined_table OR lock_no
 END
 $$;
 
-REVOKE EXECUTE ON FUNCTION __SCHEMA__.__PREFIX___kafka_copy_tables FROM PUBLIC;
-
 -- step: replacing the sources by their copy
 -- Returns the name of the new table; an empty string if it must wait for a snapshot that cannot see the copied rows, or for a lock;
 -- or NULL if there is no copy. A copy whose sources have changed is dropped.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_attach_copy()
 RETURNS text
-LANGUAGE plpgsql VOLATILE
-SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql VOLATILE {NO_JIT}
 SET datestyle = ISO
 SET timezone = 'UTC'
 SET lock_timeout = '500ms'
 SET enable_seqscan = off
-SET jit = off
 AS $$
 DECLARE
     copy      CONSTANT regclass := to_regclass('__SCHEMA__.__PREFIX___kafka_copy');

@@ -135,23 +135,3 @@ BEGIN
     END IF;
 END
 $$;
-
--- step: validating the configurations of a new topic
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_validate_topic_configs(configs jsonb)
-RETURNS jsonb
-LANGUAGE plpgsql IMMUTABLE
-SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    stored jsonb;
-BEGIN
-    IF jsonb_typeof(configs) NOT IN ('object', 'null') THEN
-        RAISE EXCEPTION 'configs must be a JSON object or null, not a JSON %', jsonb_typeof(configs)
-            USING ERRCODE = 'invalid_parameter_value', HINT = 'For example: {"retention.ms": 3600000}.';
-    END IF;
-    SELECT coalesce(jsonb_object_agg(c.key, __SCHEMA__.__PREFIX___kafka_validate_topic_config(c.key, c.value)), '{}') INTO stored
-      FROM jsonb_each(nullif(configs, 'null')) c;
-    PERFORM __SCHEMA__.__PREFIX___kafka_check_topic_configs(stored);
-    RETURN stored;
-END
-$$;

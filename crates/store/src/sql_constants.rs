@@ -22,9 +22,19 @@ const ROW_PREFIX_LENGTH: usize = 100_000;
 /// The values that one call of `kafka_stage` takes from a table. An array holds at most 1 GB.
 const STAGED_ARRAY_BYTES: usize = 32 * 1024 * 1024;
 
-/// The SET clauses of a function whose cached plans must use the intended indexes (storage.md D5).
-const INDEX_PLANS: &str = "SET plan_cache_mode = force_generic_plan\nSET enable_indexscan = on\nSET enable_seqscan = off\n\
-    SET enable_bitmapscan = off\nSET enable_sort = off\nSET enable_incremental_sort = off\nSET jit = off";
+/// The payload bytes that one call deletes. Deleting a value writes about as much WAL as storing it, and producers' commits wait
+/// until that WAL is flushed.
+const MAX_DELETED_BYTES: usize = 8 * 1024 * 1024;
+
+/// The SET clauses of a function with large statements. JIT compilation takes seconds for a plan over many time partitions.
+const NO_JIT: &str = "\nSET search_path = pg_catalog, pg_temp\nSET jit = off";
+
+/// Added to [`NO_JIT`] if cached plans must use indexes whatever the statistics are (storage.md D5).
+const INDEX_SCANS: &str =
+    "\nSET plan_cache_mode = force_generic_plan\nSET enable_seqscan = off\nSET enable_bitmapscan = off";
+
+/// Added to [`INDEX_SCANS`] if statements select their index with ORDER BY.
+const INDEX_ORDER: &str = "\nSET enable_indexscan = on\nSET enable_sort = off\nSET enable_incremental_sort = off";
 
 /// The bits of a transaction's outbox key that come from the server's start time (storage.md D19).
 const OUTBOX_KEY_BASE: &str =
@@ -52,8 +62,11 @@ static CONSTANTS: LazyLock<HashMap<&str, String>> = LazyLock::new(|| {
         ("INTERNAL_TOPICS", internal_topics.join(", ")),
         ("ROW_PREFIX_LENGTH", ROW_PREFIX_LENGTH.to_string()),
         ("OUTBOX_KEY_BASE", OUTBOX_KEY_BASE.to_owned()),
-        ("INDEX_PLANS", INDEX_PLANS.to_owned()),
+        ("NO_JIT", [NO_JIT, "\n"].concat()),
+        ("INDEX_SCANS", [NO_JIT, INDEX_SCANS, "\n"].concat()),
+        ("INDEX_PLANS", [NO_JIT, INDEX_SCANS, INDEX_ORDER, "\n"].concat()),
         ("STAGED_ARRAY_BYTES", STAGED_ARRAY_BYTES.to_string()),
+        ("MAX_DELETED_BYTES", MAX_DELETED_BYTES.to_string()),
         ("DATAHUB_EVENT_TOPICS", DATAHUB_EVENT_TOPICS.to_owned()),
         ("DEFAULT_PRIORITY", priority::RECORD.to_string()),
         ("DEFAULT_PARTITIONS", defaults::PARTITIONS.to_string()),

@@ -22,7 +22,7 @@ use crate::{
 const SLOT: i32 = 0;
 const MAX_CLEANUP_PAUSE: Duration = Duration::from_secs(60);
 
-pub(super) const FOR_ALL: [Periodic<Shared>; 22] = [
+pub(super) const FOR_ALL: [Periodic<Shared>; 23] = [
     Periodic {
         name: "maintain the time partitions",
         // A look costs little, and without a time partition for now nothing can be written.
@@ -186,16 +186,31 @@ pub(super) const FOR_ALL: [Periodic<Shared>; 22] = [
         period: |_| Duration::from_secs(2),
         turn: slot_is_owned,
         wake: never,
-        run: |shared| Box::pin(refresh_layouts(shared)),
+        run: |shared| Box::pin(async move { paced(shared.store.queue_upkeep.refresh_layouts()).await }),
+    },
+    Periodic {
+        // Without its layout, `receive` is many times slower, so it must not wait for thousands of other partitions.
+        name: "locate the records of queues in the time partitions",
+        period: |_| Duration::from_secs(1),
+        turn: slot_is_owned,
+        wake: never,
+        run: |shared| Box::pin(refresh_queue_layouts(shared)),
     },
 ];
 
 /// Runs for at most a fifth of the time while backdated rows keep invalidating the layouts.
-async fn refresh_layouts(shared: Arc<Shared>) -> Result<Next, StoreError> {
+async fn paced(refresh: impl Future<Output = Result<(), StoreError>>) -> Result<Next, StoreError> {
     let started = Instant::now();
-    shared.store.queue_upkeep.refresh_layouts().await?;
+    refresh.await?;
     sleep((started.elapsed() * 4).min(MAX_CLEANUP_PAUSE)).await;
     Ok(Next::InTime)
+}
+
+async fn refresh_queue_layouts(shared: Arc<Shared>) -> Result<Next, StoreError> {
+    if !shared.store.wake_ups.may_have_queues() {
+        return Ok(Next::InTime);
+    }
+    paced(shared.store.queue_upkeep.refresh_queue_layouts()).await
 }
 
 async fn sweep_queues(shared: Arc<Shared>) -> Result<Next, StoreError> {
@@ -344,8 +359,6 @@ async fn look_for_abandoned(shared: Arc<Shared>) -> Result<Next, StoreError> {
     Ok(Next::InTime)
 }
 
-/// Partitions for now and ahead, and the indexes that a migration had to leave for later; with `--no-migrate` they are
-/// left to the next one.
 /// Runs for at most half of the time while clients create many topics.
 async fn divide_current_time_partition(shared: Arc<Shared>) -> Result<Next, StoreError> {
     if shared.config.maintenance.maintenance == Switch::Off {
@@ -357,6 +370,8 @@ async fn divide_current_time_partition(shared: Arc<Shared>) -> Result<Next, Stor
     Ok(Next::InTime)
 }
 
+/// Partitions for now and ahead, and the indexes that a migration had to leave for later; with `--no-migrate` they are
+/// left to the next one.
 async fn keep_time_partitions(shared: Arc<Shared>) -> Result<Next, StoreError> {
     shared.store.schema.maintain_time_partitions().await?;
     if shared.config.maintenance.maintenance != Switch::Off {

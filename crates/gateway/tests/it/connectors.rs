@@ -6,6 +6,7 @@ mod constraints;
 mod differences;
 mod formats;
 mod meaning;
+mod old_snapshot;
 mod operation;
 mod privileges;
 mod resync;

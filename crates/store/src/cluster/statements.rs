@@ -49,7 +49,8 @@ statements! {
             RETURNING {node_columns}), \
           nodes AS (SELECT *, true AS is_live FROM me \
             UNION ALL {live_or_leading} AND node_id NOT IN (SELECT node_id FROM me)) \
-        SELECT s.*, EXISTS (SELECT FROM {kafka_connector}) AS has_connectors FROM ({cluster_and_nodes}) s ORDER BY s.node_id";
+        SELECT s.*, (SELECT max(id) FROM {kafka_connector}) IS NOT NULL AS has_connectors \
+        FROM ({cluster_and_nodes}) s ORDER BY s.node_id";
 
     /// ($1 lease) → the same.
     nodes: "WITH nodes AS ({live_or_leading}) {cluster_and_nodes}";

@@ -264,7 +264,16 @@ impl Connectors {
         let encoding = self.db.encoding(&mut connection).await?;
         let mut transaction = self.db.begin_pipelined(&mut connection).await?;
         let progress = Progress { records: records.len(), dead_letters: 0, warning: warning.as_deref() };
-        let (advance, version) = self.advance(connector, &progress, encoding);
+        // The first records are counted in the row itself, where SQL checks whether there are any.
+        let is_plain = connector.records > 0
+            && (connector.notes == connector.stored_notes && connector.notes.resync_position.is_none())
+            && (failed.is_empty() && failed_rows.is_empty() && warning.is_none() && repair.is_none())
+            && (snapshot.is_none() && connector.snapshot_position.is_none());
+        let (advance, version) = if is_plain {
+            self.count_published(connector, count)
+        } else {
+            self.advance(connector, &progress, encoding)
+        };
         let ticket = transaction.push(advance);
         let statement = |statement| Bound::new(statement).bind(connector.id);
         if !published.is_empty() {

@@ -2,14 +2,30 @@
 
 use crate::database::statements;
 
+/// Fragment: selects connector $1 by a backward scan, which finds its row before the versions that an old snapshot keeps.
+const NEWEST: &str = "id BETWEEN $1 AND $1 ORDER BY id DESC LIMIT 1";
+
+/// Fragment: the rows of all connectors, found in the same way.
+const ALL: &str = "(WITH RECURSIVE found AS ((SELECT * FROM {kafka_connector} ORDER BY id DESC LIMIT 1) UNION ALL \
+    SELECT n.* FROM found f, LATERAL (SELECT * FROM {kafka_connector} WHERE id < f.id ORDER BY id DESC LIMIT 1) n) TABLE found)";
+
+/// Fragment: ($1 connector, $2 version, $3 recovery epoch) → the ctid of the connector's row, if it may commit a batch.
+const UNCHANGED: &str = "SELECT c.ctid FROM (SELECT ctid, version FROM {kafka_connector} WHERE {newest}) c \
+    WHERE c.version = $2 AND {kafka_recovery_epoch}() = $3 AND (SELECT denial IS NULL FROM {kafka_connector_access} WHERE {newest})";
+
+/// Fragment: completes a statement whose query `advanced` has a row unless the connector has changed.
+const REQUIRE_ADVANCED: &str = "SELECT pg_current_xact_id()::text::bigint AS transaction_id, \
+    {kafka_require}(EXISTS (SELECT FROM advanced), 'the connector has changed')::text";
+
 statements! {
-    pub(super) struct ConnectorStatements;
+    pub(super) struct ConnectorStatements where unchanged = UNCHANGED, newest = NEWEST, all_connectors = ALL,
+        require_advanced = REQUIRE_ADVANCED;
 
     /// → id, name of the connectors that need a task.
-    active: "SELECT id, name FROM {kafka_connector} WHERE NOT is_paused OR kind = 'capture'";
+    active: "SELECT id, name FROM {all_connectors} c WHERE NOT is_paused OR kind = 'capture'";
 
     /// → a row if there is a connector.
-    any: "SELECT FROM {kafka_connector} LIMIT 1";
+    any: "SELECT FROM {kafka_connector} ORDER BY id DESC LIMIT 1";
 
     /// → the view of connectors.
     statuses: "SELECT name, kind, \"table\", topic, state, backlog, extract(epoch FROM backlog_age)::float8 AS backlog_seconds, \
@@ -25,7 +41,9 @@ statements! {
     /// ($1 connector) → its row, its table's OID, denial and recovery_epoch.
     load: "SELECT c.name, c.kind, c.topic, c.options, c.version, c.is_removed, c.error, c.warning, c.snapshot_position, \
           jsonb_build_object('state', c.state, 'differences', c.differences, 'resync', c.resync, 'resync_position', c.resync_position) AS notes, \
-          c.is_paused, c.records, c.snapshot_rows, a.table_id::bigint, a.denial, current_database()::text AS database, \
+          c.records + (SELECT coalesce(sum(n.records), 0)::bigint FROM {kafka_queue_count} n \
+            WHERE n.owner_id = $1 AND n.kind = 'published') AS records, \
+          c.is_paused, c.snapshot_rows, a.table_id::bigint, a.denial, current_database()::text AS database, \
           {kafka_recovery_epoch}() AS recovery_epoch \
         FROM {kafka_connector} c JOIN {kafka_connector_access} a ON a.id = c.id WHERE c.id = $1";
 
@@ -42,17 +60,19 @@ statements! {
     /// ($1 connector, $2 version, $3 error, $4 the offsets of stopped partitions).
     report: "UPDATE {kafka_connector} SET error = $3, stopped_at = $4::jsonb WHERE id = $1 AND version = $2";
 
-    /// ($1 connector, $2 version, $3 new version, $4 recovery epoch, $5 records, $6 dead letters, $7 warning or null, $8 notes
+    /// ($1 connector, $2 version, $3 recovery epoch, $4 records, $5 new version, $6 dead letters, $7 warning or null, $8 notes
     /// or null) → transaction_id. Fails if another batch, a command or a recovery has intervened.
     advance: "WITH advanced AS (UPDATE {kafka_connector} \
-          SET version = $3, records = records + $5, dead_letters = dead_letters + $6, warning = coalesce($7, warning), \
+          SET version = $5, records = records + $4, dead_letters = dead_letters + $6, warning = coalesce($7, warning), \
             state = coalesce($8::text::jsonb->'state', state), differences = coalesce($8::jsonb->'differences', differences), \
             resync = nullif(coalesce($8::jsonb->'resync', resync), 'null'), \
             resync_position = nullif(coalesce($8::jsonb->'resync_position', resync_position), 'null') \
-          WHERE id = $1 AND version = $2 AND {kafka_recovery_epoch}() = $4 \
-            AND (SELECT a.denial IS NULL FROM {kafka_connector_access} a WHERE a.id = $1) RETURNING 1) \
-        SELECT pg_current_xact_id()::text::bigint AS transaction_id, \
-          {kafka_require}(EXISTS (SELECT FROM advanced), 'the connector has changed')::text";
+          WHERE ctid = ({unchanged}) AND version = $2 RETURNING 1) {require_advanced}";
+
+    /// ($1 to $4 as for `advance`) → transaction_id. Only locks the connector's row, so that it gets no new version.
+    count_published: "WITH advanced AS (SELECT FROM {kafka_connector} WHERE id = $1 AND version = $2 \
+            AND EXISTS ({unchanged}) FOR NO KEY UPDATE), \
+          counted AS (INSERT INTO {kafka_queue_count} VALUES ($1, 'published', {kafka_queue_count_slot}(), $4)) {require_advanced}";
 
     /// ($1 topic, $2 partitions, $3 text keys, $4 binary keys, $5 values, $6 headers). Fails if the topic is deleted.
     send: "SELECT {kafka_stage}($1, $5, $3, $4, $6::text[]::jsonb[], $2) FROM {kafka_require}( \
@@ -101,9 +121,9 @@ statements! {
     sink_offsets: "SELECT c.version, CASE WHEN c.topic_id = $2 THEN c.partition_count ELSE 0 END AS known_partitions, \
           EXISTS (SELECT FROM {kafka_group} g WHERE g.group_id = c.name AND g.has_members) \
             OR EXISTS (SELECT FROM {kafka_queue} q WHERE q.consumer_group = c.name) AS has_consumers, o.* \
-        FROM {kafka_connector} c, LATERAL (SELECT coalesce(array_agg(partition_id), '{}') AS partitions, \
-            coalesce(array_agg(offset_value), '{}') AS offsets \
-          FROM {consumer_offset} WHERE consumer_group = c.name AND topic_id = $2) o WHERE c.id = $1";
+        FROM (SELECT * FROM {kafka_connector} WHERE {newest}) c, LATERAL (SELECT coalesce(array_agg(p), '{}') AS partitions, \
+            coalesce(array_agg(o.offset_value), '{}') AS offsets \
+          FROM generate_series(0, c.partition_count - 1) p, {kafka_queue_committed}(c.name, $2, p) o) o";
 
     /// ($1 connector, $2 version, $3 topic, $4 first partition, $5 partition count).
     create_offsets: "WITH sink AS (UPDATE {kafka_connector} SET topic_id = $3, partition_count = $5 \
@@ -114,11 +134,11 @@ statements! {
     /// ($1 connector, $2 topic) → the fields of `SinkTable`; no row if the table does not exist. Reading its key locks the table.
     sink_table: "SELECT {kafka_layout_of_table}(table_id)::text AS layout, has_triggers, \
           EXISTS (SELECT FROM pg_constraint k WHERE k.conrelid = table_id AND k.confrelid = table_id) AS references_itself, \
-          (SELECT s.spelled_key FROM {kafka_sink_table} s WHERE s.id = $1) AS spelled_key, \
+          (SELECT s.spelled_key FROM {kafka_sink_table} s WHERE {newest}) AS spelled_key, \
           (SELECT coalesce(jsonb_agg(jsonb_strip_nulls(jsonb_build_object('format', c.options->'format', \
               'key', c.state->'table'->'key', 'columns', c.state->'table'->'columns', 'barriers', c.state->'barriers'))), '[]') \
-            FROM {kafka_connector} c WHERE c.kind = 'capture' AND c.topic = $2) AS captures \
-        FROM {kafka_connector_access} WHERE id = $1 AND table_id IS NOT NULL AND {kafka_limit_lock_wait}(100)";
+            FROM {all_connectors} c WHERE c.kind = 'capture' AND c.topic = $2) AS captures \
+        FROM (SELECT * FROM {kafka_connector_access} WHERE {newest}) a WHERE table_id IS NOT NULL AND {kafka_limit_lock_wait}(100)";
 
     related_backlogs: include_str!("related_backlogs.sql");
 
@@ -149,8 +169,9 @@ statements! {
     complete_sinks: include_str!("complete_sinks.sql");
 
     /// ($1 group, $2 topic, $3 partitions in ascending order, $4 expected offsets, $5 new offsets). Fails if one differs.
-    move_offsets: "WITH moved AS (UPDATE {consumer_offset} SET offset_value = ($5::bigint[])[array_position($3, partition_id)] \
-          WHERE consumer_group = $1 AND topic_id = $2 AND partition_id = ANY ($3) \
+    move_offsets: "WITH moved AS (UPDATE {consumer_offset} SET offset_value = ($5::bigint[])[array_position($3::int[], partition_id)] \
+          WHERE ctid = ANY (ARRAY(SELECT (SELECT ctid FROM {consumer_offset} WHERE consumer_group = $1 AND topic_id = $2 \
+              AND partition_id BETWEEN p AND p ORDER BY partition_id DESC LIMIT 1) FROM unnest($3) p)) \
             AND offset_value = ($4::bigint[])[array_position($3, partition_id)] RETURNING 1) \
         SELECT {kafka_require}(count(*) = cardinality($3), 'the offsets of the sink were changed')::text FROM moved";
 }

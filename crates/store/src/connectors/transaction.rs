@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::handle::{Connector, ConnectorError, Connectors};
 use crate::{
-    database::{Bind, Bound, Encoding, PipelinedTransaction, Results, Ticket},
+    database::{Bind, Bound, Encoding, PipelinedTransaction, Results, Statement, Ticket},
     error::{CreatorFault, StoreError, creator_fault},
     record::encode_headers,
 };
@@ -74,16 +74,22 @@ impl Connectors {
     /// The first statement of a batch, and the connector's version if the batch commits.
     pub(super) fn advance(&self, connector: &Connector, progress: &Progress<'_>, encoding: Encoding) -> (Bound, Uuid) {
         let version = Uuid::new_v4();
-        let statement = Bound::new(self.statements.advance())
-            .bind(connector.id)
-            .bind(connector.version)
+        let statement = Self::fenced(self.statements.advance(), connector, progress.records)
             .bind(version)
-            .bind(connector.recovery_epoch)
-            .bind(progress.records as i64)
             .bind(progress.dead_letters as i64)
             .bind(progress.warning.map(|warning| encoding.stored(warning)))
             .bind((connector.notes != connector.stored_notes).then(|| json!(connector.notes).to_string()));
         (statement, version)
+    }
+
+    /// Replaces [`Connectors::advance`] for a batch that only publishes and deletes staged changes. The deletion fences it.
+    pub(super) fn count_published(&self, connector: &Connector, records: usize) -> (Bound, Uuid) {
+        (Self::fenced(self.statements.count_published(), connector, records), connector.version)
+    }
+
+    fn fenced(statement: Statement<'static>, connector: &Connector, records: usize) -> Bound {
+        let statement = Bound::new(statement).bind(connector.id).bind(connector.version);
+        statement.bind(connector.recovery_epoch).bind(records as i64)
     }
 
     pub(super) fn send(&self, topic_id: i64, records: &[OutgoingRecord], encoding: Encoding) -> Bound {

@@ -82,6 +82,8 @@ tables! {
     kafka_queue_waiting,
     kafka_queue_dead,
     kafka_queue_count,
+    kafka_queue_count_slot,
+    kafka_queue_committed,
     kafka_queue_retained,
     kafka_unique_key,
     kafka_schedule,
@@ -136,7 +138,6 @@ tables! {
     /// Function: (lock key) → the bounds of `__consumer_offsets`, after appending what has changed.
     kafka_refresh_offsets_topic,
     /// Function: () → the time partitions of message and their bounds.
-    kafka_time_partitions,
     /// Function: () → the same bounds, and those of the gaps that a default partition fills.
     kafka_time_ranges,
     /// Function: (topics, key hashes, windows) → the duplicates, or the key that another transaction is claiming.

@@ -52,8 +52,8 @@ statements! {
             FOR UPDATE SKIP LOCKED)) RETURNING 1) \
         SELECT {kafka_queue_merge_counts}() OR (SELECT count(*) FROM deleted) = $1 AS has_more";
 
-    /// → id of each topic whose layouts need a refresh.
-    stale_layouts: "SELECT id FROM {kafka_queue_stale_layouts}() id";
+    /// ($1 whether to omit the topics without a queue) → id of each topic whose layouts need a refresh.
+    stale_layouts: "SELECT s.id FROM {kafka_queue_stale_layouts}() s(id) WHERE NOT $1 OR s.id IN (SELECT topic_id FROM {kafka_queue})";
 
     /// ($1 null) → the columns of a sample for [`Horizons`], from a plan that depends on every time partition and reads none.
     /// `age` reads the next transaction ID without assigning one, and it must do so after the token is read.
@@ -173,7 +173,20 @@ impl QueueUpkeep {
     /// # Errors
     /// If a statement fails.
     pub async fn refresh_layouts(&self) -> Result<(), StoreError> {
-        let stale = self.statements.stale_layouts().fetch_all(&mut *self.db.acquire_for_coordination().await?).await?;
+        self.refresh(false).await
+    }
+
+    /// The same for the topics that have a queue.
+    ///
+    /// # Errors
+    /// If a statement fails.
+    pub async fn refresh_queue_layouts(&self) -> Result<(), StoreError> {
+        self.refresh(true).await
+    }
+
+    async fn refresh(&self, only_queues: bool) -> Result<(), StoreError> {
+        let stale = self.statements.stale_layouts().bind(only_queues);
+        let stale = stale.fetch_all(&mut *self.db.acquire_for_coordination().await?).await?;
         for topic in stale {
             let mut connection = self.db.acquire_for_coordination().await?;
             let sample = self.statements.sample().bind(None::<Timestamp>).fetch_one(&mut *connection).await?;

@@ -21,11 +21,11 @@ WITH partman AS MATERIALIZED (
        AND (p.max_age < interval '15 minutes' OR num_nonnulls(p.topic_bytes, p.topic_rows) > 0)
      UNION ALL
     SELECT p.topic_name,
-           'the time partitions cannot be divided by retention, because the message table has DataHub''s keys, a default partition or '
-           'belongs to pg_partman; retention deletes the rows of these topics one by one, which writes more WAL',
+           'the time partitions cannot be divided by retention, because the message table has DataHub''s keys, a foreign key to it or a '
+           'default partition, or may belong to pg_partman; retention deletes the rows of these topics one by one, which writes more WAL',
            'To avoid that, give all topics a similar retention, or use a separate schema with the lean profile'
       FROM policy p
-     WHERE (SELECT NOT {kafka_can_divide}()) AND p.max_age >= interval '1 day' AND NOT p.is_aggressive
+     WHERE (SELECT NOT {kafka_can_divide}()) AND p.max_age >= interval '1 hour' AND NOT p.is_aggressive
        AND num_nonnulls(p.partition_bytes, p.topic_bytes, p.topic_rows) = 0
        AND (SELECT max(coalesce(o.max_age, '1000 years')) FROM policy o) > p.max_age * 1.25
      UNION ALL

@@ -313,7 +313,7 @@ async fn run(
         let in_step = |error: StoreError| error.in_context(&format!("migration {}, {}", script.name, step.title));
         lock.check().await.map_err(in_step)?;
         let is_obsolete = is_obsolete(connection, tables, script, &step.sql).await.map_err(in_step)?;
-        let grants = grant_new_functions(connection, &step.sql).await.map_err(in_step)?;
+        let grants = function_privileges(connection, &step.sql).await.map_err(in_step)?;
         let revokes = credential_access::revoke_defaults(connection, tables, &config.trusted_database_roles, &step.sql);
         let mut sql =
             format!("{}{grants}{}", if is_obsolete { "" } else { &step.sql }, revokes.await.map_err(in_step)?);
@@ -344,16 +344,17 @@ async fn log_progress<T>(script: &Script, step: &Step, work: impl Future<Output 
     }
 }
 
-/// Default privileges may withhold EXECUTE on a new function, and running gateways call it through the functions that the
-/// migration replaces. Existing functions keep their privileges.
-async fn grant_new_functions(connection: &mut PgConnection, step: &str) -> Result<String, StoreError> {
+/// The statements that end a step: PUBLIC must not execute its `SECURITY DEFINER` functions, and must execute its other new
+/// functions. Default privileges may withhold those, and running gateways call them through the functions that the migration replaces.
+async fn function_privileges(connection: &mut PgConnection, step: &str) -> Result<String, StoreError> {
+    let (public, restricted) = declared::functions_by_access(step);
     let new: Vec<String> = sqlx::query_scalar("SELECT s FROM unnest($1::text[]) s WHERE to_regprocedure(s) IS NULL")
-        .bind(declared::public_functions(step))
+        .bind(public)
         .fetch_all(connection)
         .await?;
-    Ok(if new.is_empty() {
-        String::new()
-    } else {
-        format!("\n; GRANT EXECUTE ON FUNCTION {} TO PUBLIC", new.join(", "))
-    })
+    let changes = [("GRANT", new, "TO"), ("REVOKE", restricted, "FROM")];
+    let needed = changes.iter().filter(|(_, functions, _)| !functions.is_empty());
+    Ok(needed
+        .map(|(verb, functions, to)| format!("\n; {verb} EXECUTE ON FUNCTION {} {to} PUBLIC", functions.join(", ")))
+        .collect())
 }

@@ -267,7 +267,7 @@ async fn hardened_installation(database: &TestDatabase) -> Store {
 /// The next migration creates the recovery functions, as an upgrade from V020 does.
 const UNDO_RECOVERY: &str =
     "DROP FUNCTION queue.metadata_queue_kafka_recover, queue.metadata_queue_kafka_epoch_end_offset;
-    DELETE FROM queue.metadata_queue_kafka_migration WHERE script = 'R__kafka_recovery.sql'";
+    DELETE FROM queue.metadata_queue_kafka_migration WHERE script IN ('R__kafka_recovery.sql', 'R__privileges.sql')";
 
 #[tokio::test]
 async fn a_serving_role_can_use_the_functions_that_an_upgrade_adds() {

@@ -210,3 +210,28 @@ async fn sql_readers_skip_the_time_partitions_that_the_layout_excludes() {
         assert_eq!(session.text(scans).await, before, "{query}");
     }
 }
+
+/// The rows that retention deletes one by one just after the first day, and the rows that it leaves.
+async fn expire_an_hour(is_large: bool) -> (u64, String) {
+    let database = TestDatabase::on_private_server_with(&[("autovacuum", "off")]).await;
+    let mut session = Session::new(&database).await;
+    session.run(TOPICS).await;
+    session.run(r#"SELECT q_create_topic('hour', 1, '{"retention.ms": 3600000}')"#).await;
+    database.store().schema.divide_time_partitions(true).await.unwrap();
+    write(&mut session, "unlimited", 0..2, 30).await;
+    write(&mut session, "hour", 0..2, 1_000).await;
+    if is_large {
+        // PostgreSQL counts this sparse file as part of the table, and never reads it.
+        let file =
+            session.text("SELECT DISTINCT pg_relation_filepath(tableoid) FROM q_message WHERE enqueue_seq = 500").await;
+        session.run(&format!("COPY (SELECT WHERE false) TO PROGRAM 'truncate -s 1G {file}.1'")).await;
+    }
+    let removed = clock(&database, DAY + 4_000).await.retention.apply().await.complete().unwrap();
+    (removed.rows, rows(&mut session, "hour").await)
+}
+
+#[tokio::test]
+async fn a_topic_of_one_hour_waits_for_its_table_unless_that_is_large() {
+    assert_eq!(expire_an_hour(false).await, (0, "1000".into()));
+    assert_eq!(expire_an_hour(true).await, (1_000, "1000".into()));
+}

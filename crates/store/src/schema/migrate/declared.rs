@@ -117,16 +117,15 @@ impl Declared {
     }
 }
 
-/// The signatures of the functions that `sql` creates and that every role may execute.
-pub(super) fn public_functions(sql: &str) -> Vec<String> {
+/// The signatures of the functions that `sql` creates: those that every role may execute, and the others.
+pub(super) fn functions_by_access(sql: &str) -> (Vec<String>, Vec<String>) {
     let mut declared = Declared::default();
     statements(sql).iter().for_each(|statement| declared.apply(statement));
-    declared
-        .functions
-        .into_iter()
-        .filter(|function| function.allows_public)
-        .map(|function| function.signature)
-        .collect()
+    let (mut public, mut restricted) = (Vec::new(), Vec::new());
+    for function in declared.functions {
+        if function.allows_public { &mut public } else { &mut restricted }.push(function.signature);
+    }
+    (public, restricted)
 }
 
 impl Function {

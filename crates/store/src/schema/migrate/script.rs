@@ -190,7 +190,7 @@ pub(super) static REPEATABLE: [Script; 82] = [
 ];
 
 /// Of the texts of [`REPEATABLE`], raised with each change, by which gateways of two versions at one database know whose are newer.
-const REVISION: u32 = 22;
+const REVISION: u32 = 23;
 
 /// What the ledger calls a revision. Like that of a numbered script, a name that a gateway does not know is of a newer one.
 const REVISION_NAME: &str = "V_functions_";
@@ -297,7 +297,7 @@ mod tests {
     fn a_change_of_the_functions_is_another_revision() {
         let all: String = REPEATABLE.iter().map(Script::checksum).collect();
         let now = Sha256::digest(all).iter().take(8).map(|byte| format!("{byte:02x}")).collect::<String>();
-        assert_eq!((REVISION, now.as_str()), (22, "7d4d7d93d30005a7"), "raise REVISION, and put both here");
+        assert_eq!((REVISION, now.as_str()), (23, "4942722c2e4cb9ae"), "raise REVISION, and put both here");
     }
 
     #[test]

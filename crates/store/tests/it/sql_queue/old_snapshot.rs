@@ -8,6 +8,7 @@ const DRAIN: &str = "SELECT count(*) FROM q_kafka_empty_outbox(5000)";
 const SWEEP: &str = "SELECT count(q_kafka_queue_sweep(id)) FROM q_kafka_queue WHERE partition_id >= 0";
 const ACK: &str = "SELECT count(q_ack(receipt)) FROM q_receive('g', 'log', 9)";
 const NACK: &str = "SELECT count(q_nack(receipt, '0')) FROM q_receive('g', 'log', 1)";
+const CONSUME: &str = "SELECT count(*) FROM q_consume('reader', 'log', 1)";
 const ENQUEUE: &str = "SELECT q_enqueue('log', '1')";
 const KEYED: &str = "SELECT count(*) FROM q_enqueue_many('log', '{1,2}', '{k,k}')";
 const DUE: &str = "SELECT q_kafka_send_due_jobs(5000, (SELECT last_value FROM since) * interval '1 microsecond' + to_timestamp(0)), \
@@ -53,8 +54,24 @@ async fn sending_and_receiving() {
 }
 
 #[tokio::test]
+async fn a_million_jobs() {
+    let database = TestDatabase::new().await;
+    let mut session = Session::with_backlog(&database, 1, 0).await;
+    session.run("SET synchronous_commit = off").await;
+    let _old_snapshot = Session::with_old_snapshot(&database).await;
+    let round = "PERFORM FROM q_enqueue_many('log', array_fill('1'::jsonb, '{250}')); COMMIT; PERFORM q_kafka_empty_outbox(5000); COMMIT; \
+        PERFORM q_ack(array_agg(receipt)) FROM q_receive('g', 'log', 250); PERFORM FROM q_consume('reader', 'log', 300); COMMIT;";
+    let mut costs = Vec::new();
+    for rounds in [40, 4_000] {
+        session.run(&format!("DO $$BEGIN FOR i IN 1 .. {rounds} LOOP {round} END LOOP; END$$")).await;
+        costs.push(buffers(&mut session, &[ENQUEUE, DRAIN, NACK, ACK, CONSUME]).await);
+    }
+    assert!(costs[0].iter().zip(&costs[1]).all(|(first, last)| *last <= first * 2), "{costs:?}");
+}
+
+#[tokio::test]
 async fn consuming_in_order() {
-    stays_constant("{}", &[ENQUEUE, DRAIN, "SELECT count(*) FROM q_consume('reader', 'log', 1)", ACK]).await;
+    stays_constant("{}", &[ENQUEUE, DRAIN, CONSUME, ACK]).await;
 }
 
 #[tokio::test]
