@@ -11,7 +11,7 @@ from steady_servers import AUTOVACUUM_SECONDS, CHECKPOINT_SECONDS, RETENTION_CHE
 def sustained_section(run: Run, sizes: Sizes) -> list[str]:
     return [
         f"""One franz-go producer sends at a fixed rate to two consumer groups. One record in {PERMANENT_ONE_IN} goes to a topic that is
-        kept forever, and the others expire after {sizes.steady_retention_seconds} seconds. That is less than a time partition, so
+        kept forever, and the others expire after {sizes.steady_retention_seconds} seconds. That is less than an hour, so
         the gateway deletes rows individually, which is its most expensive case. Retention runs every {RETENTION_CHECK_SECONDS} seconds,
         autovacuum every {AUTOVACUUM_SECONDS} and a checkpoint every {CHECKPOINT_SECONDS}. The database has
         {AGED_DAYS} days of history.""",

@@ -40,7 +40,7 @@ class Database:
         return subprocess.run(command, input=script, capture_output=True, text=True, check=True).stdout
 
     def connector_records(self) -> int:
-        return int(self.run("SELECT records FROM queue.metadata_queue_kafka_connector"))
+        return int(self.run("SELECT records FROM queue.metadata_queue_connectors"))
 
     def wait_until_idle(self) -> None:
         is_idle = "SELECT state = 'running' AND backlog = 0 FROM queue.metadata_queue_connectors"
