@@ -93,15 +93,15 @@ BEGIN
         SELECT * FROM __SCHEMA__.__PREFIX___kafka_leaf_tables() l WHERE l.upper_at > now() + interval '1 minute' AND (l.lower_at <= now() OR NOT only_current) AND width IS NOT NULL
     ), classes AS MATERIALIZED (
         SELECT c.suffix, unnest(c.topic_ids) AS topic_id FROM __SCHEMA__.__PREFIX___kafka_retention_classes() c
-    ), mixed AS (
+    ), mixed AS MATERIALIZED (
         SELECT p.time_partition FROM (SELECT DISTINCT l.time_partition FROM leaves l) p CROSS JOIN classes c
           LEFT JOIN (SELECT l.time_partition, l.relation, unnest(l.topic_ids) AS topic_id FROM leaves l) listed USING (time_partition, topic_id)
          GROUP BY p.time_partition, listed.relation HAVING count(DISTINCT c.suffix) > 1
     )
-    SELECT l.time_partition, l.lower_at, l.upper_at, array_agg(l.relation) AS leaves, c.relname INTO old
-      FROM leaves l JOIN pg_class c ON c.oid = l.time_partition WHERE l.time_partition IN (TABLE mixed)
-     GROUP BY l.time_partition, l.lower_at, l.upper_at, c.relname
-    HAVING __SCHEMA__.__PREFIX___kafka_is_replaceable(l.time_partition) AND length('__PREFIX___message_p20260101_000000') <= 53
+    -- Without a join, and as an aggregate's argument, the slow check cannot be applied to more rows than these.
+    SELECT l.time_partition, l.lower_at, l.upper_at, array_agg(l.relation) AS leaves, (SELECT c.relname FROM pg_class c WHERE c.oid = l.time_partition) INTO old
+      FROM leaves l WHERE l.time_partition = ANY (ARRAY(TABLE mixed)) GROUP BY l.time_partition, l.lower_at, l.upper_at
+    HAVING __SCHEMA__.__PREFIX___kafka_is_replaceable(min(l.time_partition)) AND length('__PREFIX___message_p20260101_000000') <= 53
        AND (sum(pg_relation_size(l.relation)) = 0 OR l.lower_at <= now() AND sum(pg_relation_size(l.relation)) <= 64 * 1024 * 1024
             AND (SELECT count(*) FROM __SCHEMA__.__PREFIX___kafka_time_partitions() p WHERE p.lower_at BETWEEN l.upper_at - width AND l.lower_at) <= 3)
      ORDER BY l.lower_at LIMIT 1;
