@@ -1,17 +1,5 @@
 -- The privileged parts of creating a capture or a sink (connectors.md section 5).
 
--- step: rejecting commands from the triggers that a sink fires
--- Their session user is the gateway's.
-CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_reject_nested_command()
-RETURNS void
-LANGUAGE plpgsql STABLE AS $$
-BEGIN
-    IF EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.running_as IS NOT NULL) THEN
-        RAISE EXCEPTION 'a trigger that a sink has fired cannot change connectors' USING ERRCODE = 'insufficient_privilege';
-    END IF;
-END
-$$;
-
 -- step: whether the caller may change a connector
 -- For SECURITY DEFINER functions. Gateways, the connector's role and the owner of a captured table may.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_authorize_connector(connector __SCHEMA__.__PREFIX___kafka_connector)

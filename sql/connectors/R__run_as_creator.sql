@@ -288,14 +288,20 @@ END
 $$;
 
 -- step: setting the role that a connector is running as
--- Returns the command counter. A backward scan finds the row before the versions that an old snapshot keeps.
+-- Returns the command counter. The row is deleted before the commit, and its key is new, so an old snapshot does not slow it down.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_set_running_as(connector_id bigint, creator name, OUT command bigint)
 LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
+DECLARE
+    own_id CONSTANT bigint := pg_current_xact_id()::text;
 BEGIN
-    UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET running_as = creator
-     WHERE c.ctid = (SELECT n.ctid FROM __SCHEMA__.__PREFIX___kafka_connector n WHERE n.id BETWEEN $1 AND $1 ORDER BY n.id DESC LIMIT 1) RETURNING c.cmin::text INTO command;
+    IF creator IS NULL THEN
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_count c WHERE c.owner_id = own_id AND c.kind = 'running';
+        RETURN;
+    END IF;
+    UPDATE __SCHEMA__.__PREFIX___kafka_queue_count c SET records = 0 WHERE c.owner_id = own_id AND c.kind = 'running' RETURNING c.cmin::text INTO command;
     IF NOT FOUND THEN
-        UPDATE __SCHEMA__.__PREFIX___kafka_connector c SET running_as = creator WHERE c.id = $1 RETURNING c.cmin::text INTO command;
+        PERFORM FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.id BETWEEN $1 AND $1 ORDER BY c.id DESC LIMIT 1 FOR NO KEY UPDATE;
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_count VALUES (own_id, 'running', quote_ident(creator)::regrole::oid::bigint, 0);
     END IF;
 END
 $$;

@@ -1,5 +1,31 @@
 -- Restricts roles to named topics and groups in the SQL functions (docs/jobs.md).
 
+-- step: the role of the connector that this transaction is running, if any
+-- Only a gateway runs one, in READ COMMITTED, so other sessions take no predicate lock. Functions of 0.40 set running_as instead.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_running_as()
+RETURNS name
+LANGUAGE plpgsql STABLE {INDEX_SCANS} AS $$
+BEGIN
+    IF NOT has_table_privilege(session_user, '__SCHEMA__.__PREFIX___kafka_connector'::regclass, 'UPDATE') OR current_setting('transaction_isolation') = 'serializable' THEN
+        RETURN NULL;
+    END IF;
+    RETURN coalesce((SELECT pg_get_userbyid(c.slot::oid) FROM __SCHEMA__.__PREFIX___kafka_queue_count c WHERE c.owner_id = pg_current_xact_id_if_assigned()::text::bigint AND c.kind = 'running'),
+                    (SELECT max(c.running_as::text) FROM __SCHEMA__.__PREFIX___kafka_connector c));
+END
+$$;
+
+-- step: rejecting commands from the triggers that a sink fires
+-- Their session user is the gateway's.
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_reject_nested_command()
+RETURNS void
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    IF __SCHEMA__.__PREFIX___kafka_running_as() IS NOT NULL THEN
+        RAISE EXCEPTION 'a trigger that a sink has fired cannot change connectors' USING ERRCODE = 'insufficient_privilege';
+    END IF;
+END
+$$;
+
 -- step: checking the caller's restrictions
 -- For SECURITY DEFINER functions, in which current_user is the owner. Both the session user and the role of SET ROLE must pass, so
 -- that SET ROLE lifts no restriction. A role passes if it inherits no restriction, or one that allows both names. A NULL name is not
@@ -13,8 +39,7 @@ BEGIN
     IF NOT EXISTS (SELECT FROM __SCHEMA__.__PREFIX___kafka_role_restriction) THEN
         RETURN;
     END IF;
-    SELECT caller INTO denied FROM unnest(ARRAY[session_user, nullif(current_setting('role'), 'none')::name]
-        || ARRAY(SELECT c.running_as FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.running_as IS NOT NULL)) caller, __SCHEMA__.__PREFIX___kafka_role_restriction r
+    SELECT caller INTO denied FROM unnest(ARRAY[session_user, nullif(current_setting('role'), 'none')::name, __SCHEMA__.__PREFIX___kafka_running_as()]) caller, __SCHEMA__.__PREFIX___kafka_role_restriction r
      WHERE pg_has_role(caller, r.role::oid, 'USAGE') AND NOT pg_has_role(caller, current_user, 'USAGE')
      GROUP BY caller
     HAVING NOT bool_or(($1 IS NULL OR $1 = ANY (r.consumer_groups) IS NOT FALSE) AND ($2 IS NULL OR $2 = ANY (r.topics) IS NOT FALSE)) LIMIT 1;

@@ -231,6 +231,7 @@ tables! {
     kafka_queue_token,
     kafka_queue_layout,
     kafka_outbox_rotate,
+    kafka_outbox_state,
     kafka_leaf_tables,
     kafka_can_divide,
     kafka_divide_time_partition,

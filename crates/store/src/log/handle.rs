@@ -1,6 +1,6 @@
 use std::{
-    sync::{Arc, OnceLock},
-    time::Duration,
+    sync::{Arc, Mutex, OnceLock},
+    time::{Duration, Instant},
 };
 
 use tokio::sync::{Notify, watch};
@@ -52,6 +52,8 @@ pub(super) struct State {
     pub(super) insert_count: watch::Sender<u64>,
     /// [`Log::give_up_locks_after`]
     pub(super) lock_limit: OnceLock<Duration>,
+    /// When a rejected outbox record was last logged.
+    pub(super) outbox_warned_at: Mutex<Option<Instant>>,
 }
 
 impl Log {
@@ -78,6 +80,7 @@ impl Log {
             inserted: Notify::new(),
             insert_count: watch::Sender::new(0),
             lock_limit: OnceLock::new(),
+            outbox_warned_at: Mutex::default(),
         };
         Log { db, cluster, transactions, recovery, replicas, locator, state: Arc::new(state) }
     }

@@ -1,6 +1,9 @@
 //! Records that SQL sends within transactions of its own: `{prefix}_send` (storage.md D19).
 
-use std::time::{Duration, Instant};
+use std::{
+    sync::PoisonError,
+    time::{Duration, Instant},
+};
 
 use sqlx::{Connection, Row};
 
@@ -14,6 +17,10 @@ use crate::{
 const TICK: Duration = Duration::from_millis(10);
 /// After a transaction that has sent something the next one is likely for so long.
 const BUSY: Duration = Duration::from_secs(30);
+/// The pause before a rejected record is tried again while nothing else is sent.
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
+/// The minimum time between two warnings about rejected records.
+const WARNING_INTERVAL: Duration = Duration::from_secs(30);
 /// What others that append to the same partitions wait for at most.
 const RECORDS: i32 = 5_000;
 
@@ -32,8 +39,8 @@ impl Log {
                     self.settled(&partitions).await?;
                 }
                 // Other partitions go on.
-                Ok(_) | Err(StoreError::Refused(_)) if busy_at.is_some_and(|at| at.elapsed() <= BUSY) => {
-                    tokio::time::sleep(TICK).await;
+                idle @ (Ok(_) | Err(StoreError::Refused(_))) if busy_at.is_some_and(|at| at.elapsed() <= BUSY) => {
+                    tokio::time::sleep(if idle.is_ok() { TICK } else { RETRY_PAUSE }).await;
                 }
                 left => return left.map(drop),
             }
@@ -74,12 +81,14 @@ impl Log {
                 Some(reason) => refused = Some((partition, reason)),
             }
         }
-        match refused {
-            Some((PartitionKey { topic_id, partition_id }, reason)) if appended.is_empty() => {
-                Err(StoreError::Refused(format!("{reason} (topic ID {topic_id}, partition {partition_id})")))
-            }
-            _ => Ok(appended),
+        let Some((PartitionKey { topic_id, partition_id }, reason)) = refused else { return Ok(appended) };
+        let reason = format!("{reason} (topic ID {topic_id}, partition {partition_id})");
+        let mut warned_at = self.state.outbox_warned_at.lock().unwrap_or_else(PoisonError::into_inner);
+        if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+            *warned_at = Some(Instant::now());
+            tracing::warn!(%reason, "cannot append a record from the outbox; later records of its partition are waiting");
         }
+        if appended.is_empty() { Err(StoreError::Refused(reason)) } else { Ok(appended) }
     }
 
     /// Reclaims the space of the outbox's order: each call switches its table or truncates the idle one.

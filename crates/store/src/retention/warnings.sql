@@ -36,6 +36,13 @@ WITH partman AS MATERIALIZED (
      WHERE t.kafka_deleted_at IS NULL AND t.retention_max_age_seconds > 0
        AND {kafka_age_seconds}(t.kafka_config->>'retention.ms') NOT BETWEEN 1 AND t.retention_max_age_seconds
      UNION ALL
+    SELECT DISTINCT t.topic_name,
+           'records that were sent from SQL are waiting in the outbox, because a constraint, a trigger or a lock prevented '
+           'the append of one of them to these topics',
+           'The gateway''s log has the error'
+      FROM {kafka_outbox_state} s, unnest(s.topic_ids, s.priorities) p(topic_id, bits), {topic} t
+     WHERE p.bits & (2 << {MAX_PRIORITY}) <> 0 AND t.id = p.topic_id
+     UNION ALL
     -- DataHub's clients set a content type on every topic that they write to (storage.md D14).
     SELECT t.topic_name,
            'DataHub''s Events API reads rows with priority -1 as Avro and fails on them; Kafka transactions, batch storage, '

@@ -209,10 +209,13 @@ async fn what_the_database_refuses_holds_back_its_own_partition_alone() {
     assert!(matches!(&refused, StoreError::Refused(reason) if reason.contains("small")), "{refused}");
     let there = format!("SELECT convert_from(payload, 'UTF8') FROM {message} ORDER BY partition_id, enqueue_seq");
     assert_eq!(texts(&mut sql, &there).await, ["before", "other"]);
+    let warnings = log.store.retention.warnings().await.unwrap();
+    assert!(matches!(&warnings[..], [one] if one.contains("in the outbox") && one.contains(": log.")), "{warnings:?}");
 
     run(&mut sql, &format!("ALTER TABLE {message} DROP CONSTRAINT small")).await;
     empty(&log).await;
     assert_eq!(texts(&mut sql, &there).await, ["before", "far too large", "after", "other"]);
+    assert_eq!(log.store.retention.warnings().await.unwrap(), [""; 0]);
     assert_eq!(left(&mut sql).await, 0);
 }
 

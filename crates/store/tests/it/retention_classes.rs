@@ -241,8 +241,11 @@ async fn only_the_time_partitions_that_need_dividing_are_examined() {
     let database = TestDatabase::new().await;
     let mut session = Session::new(&database).await;
     session.run(TOPICS).await;
-    session.run("BEGIN; SET LOCAL track_functions = 'all'; SET LOCAL enable_seqscan = off; SET LOCAL enable_sort = off").await;
+    session
+        .run("BEGIN; SET LOCAL track_functions = 'all'; SET LOCAL enable_seqscan = off; SET LOCAL enable_sort = off")
+        .await;
     session.run("SELECT q_kafka_divide_time_partition(false) FROM generate_series(1, 7)").await;
-    let calls = session.text("SELECT calls FROM pg_stat_xact_user_functions WHERE funcname LIKE '%is_replaceable'").await;
+    let calls =
+        session.text("SELECT calls FROM pg_stat_xact_user_functions WHERE funcname LIKE '%is_replaceable'").await;
     assert!(calls.parse::<i32>().unwrap() <= 15, "{calls}");
 }

@@ -38,7 +38,7 @@ async fn batches_keep_their_cost() {
     buffers(&mut test).await;
     let last = buffers(&mut test).await;
     // The updates of the sink's row are omitted, because PostgreSQL checks its unique indexes against every version.
-    for name in ["read_changes", "count_published", "sink_offsets", "sink_table", "move_offsets"] {
+    for name in ["read_changes", "count_published", "sink_offsets", "sink_table", "run_as_creator", "move_offsets"] {
         assert!(last[name] <= 2 * first[name], "{name}: {first:?} {last:?}");
     }
     assert_eq!(test.sql.text("array_agg(records) FROM @connectors").await, "{40,40}");
