@@ -287,21 +287,26 @@ BEGIN
 END
 $$;
 
+-- step: a connector's row, found by a backward scan before the versions that an old snapshot keeps
+CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_read_connector(connector_id bigint)
+RETURNS __SCHEMA__.__PREFIX___kafka_connector
+LANGUAGE sql STABLE {INDEX_PLANS} AS $$
+    SELECT * FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.id BETWEEN $1 AND $1 ORDER BY c.id DESC LIMIT 1
+$$;
+
 -- step: setting the role that a connector is running as
 -- Returns the command counter. The row is deleted before the commit, and its key is new, so an old snapshot does not slow it down.
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_set_running_as(connector_id bigint, creator name, OUT command bigint)
 LANGUAGE plpgsql VOLATILE {INDEX_PLANS} AS $$
-DECLARE
-    own_id CONSTANT bigint := pg_current_xact_id()::text;
 BEGIN
     IF creator IS NULL THEN
-        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_count c WHERE c.owner_id = own_id AND c.kind = 'running';
+        DELETE FROM __SCHEMA__.__PREFIX___kafka_queue_count c WHERE c.owner_id = pg_current_xact_id()::text::bigint AND c.kind = 'running';
         RETURN;
     END IF;
-    UPDATE __SCHEMA__.__PREFIX___kafka_queue_count c SET records = 0 WHERE c.owner_id = own_id AND c.kind = 'running' RETURNING c.cmin::text INTO command;
+    UPDATE __SCHEMA__.__PREFIX___kafka_queue_count c SET records = 0 WHERE c.owner_id = pg_current_xact_id()::text::bigint AND c.kind = 'running' RETURNING c.cmin::text INTO command;
     IF NOT FOUND THEN
         PERFORM FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.id BETWEEN $1 AND $1 ORDER BY c.id DESC LIMIT 1 FOR NO KEY UPDATE;
-        INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_count VALUES (own_id, 'running', quote_ident(creator)::regrole::oid::bigint, 0);
+        INSERT INTO __SCHEMA__.__PREFIX___kafka_queue_count VALUES (pg_current_xact_id()::text::bigint, 'running', quote_ident(creator)::regrole::oid::bigint, 0);
     END IF;
 END
 $$;
@@ -319,7 +324,7 @@ SET enable_bitmapscan = on
 SET enable_sort = on
 AS $$
 DECLARE
-    connector CONSTANT __SCHEMA__.__PREFIX___kafka_connector := (SELECT c FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.id BETWEEN $1 AND $1 ORDER BY c.id DESC LIMIT 1);
+    connector CONSTANT __SCHEMA__.__PREFIX___kafka_connector := __SCHEMA__.__PREFIX___kafka_read_connector($1);
     verified  CONSTANT text := __SCHEMA__.__PREFIX___kafka_creator_function_version(connector);
     signature CONSTANT text := format('%I.__PREFIX___run_%s', __SCHEMA__.__PREFIX___kafka_connector_schema(), connector_id);
     statement CONSTANT text := format('SELECT %s($1)', signature);

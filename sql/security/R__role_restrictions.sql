@@ -6,16 +6,13 @@ CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_running_as()
 RETURNS name
 LANGUAGE plpgsql STABLE {INDEX_SCANS} AS $$
 BEGIN
-    IF NOT has_table_privilege(session_user, '__SCHEMA__.__PREFIX___kafka_connector'::regclass, 'UPDATE') OR current_setting('transaction_isolation') = 'serializable' THEN
-        RETURN NULL;
-    END IF;
-    RETURN coalesce((SELECT pg_get_userbyid(c.slot::oid) FROM __SCHEMA__.__PREFIX___kafka_queue_count c WHERE c.owner_id = pg_current_xact_id_if_assigned()::text::bigint AND c.kind = 'running'),
-                    (SELECT max(c.running_as::text) FROM __SCHEMA__.__PREFIX___kafka_connector c));
+    RETURN CASE WHEN has_table_privilege(session_user, '__SCHEMA__.__PREFIX___kafka_connector'::regclass, 'UPDATE') AND current_setting('transaction_isolation') <> 'serializable' THEN
+        coalesce((SELECT pg_get_userbyid(c.slot::oid) FROM __SCHEMA__.__PREFIX___kafka_queue_count c WHERE c.owner_id = pg_current_xact_id_if_assigned()::text::bigint AND c.kind = 'running'),
+                 (SELECT c.running_as FROM __SCHEMA__.__PREFIX___kafka_connector c WHERE c.running_as IS NOT NULL LIMIT 1)) END;
 END
 $$;
 
--- step: rejecting commands from the triggers that a sink fires
--- Their session user is the gateway's.
+-- step: rejecting commands from a sink's triggers, whose session user is the gateway's
 CREATE OR REPLACE FUNCTION __SCHEMA__.__PREFIX___kafka_reject_nested_command()
 RETURNS void
 LANGUAGE plpgsql STABLE AS $$
