@@ -163,9 +163,9 @@ async fn concurrent_producers_on_two_gateways_store_each_key_once() {
     let second = Second::start(&gateway, any_port(), |_| {}).await;
     let mut sql = gateway.database().connection().await;
     create(&mut sql, TOPIC, 6, 3_600_000).await;
-    let producers = (0..6).zip([gateway.address(), second.address()].into_iter().cycle());
-    join_all(producers.map(async |(partition, address)| {
-        let mut client = Client::connect(address).await;
+    let addresses = [gateway.address(), second.address()];
+    join_all((0..6).map(|partition: i32| async move {
+        let mut client = Client::connect(addresses[partition as usize % 2]).await;
         for first in (0..500).step_by(50) {
             let mut keys: Vec<String> = (first..first + 50).map(|key| key.to_string()).collect();
             keys.rotate_left(partition as usize * 8);
