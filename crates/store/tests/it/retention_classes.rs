@@ -232,8 +232,8 @@ async fn expire_an_hour(is_large: bool) -> (u64, String) {
 
 #[tokio::test]
 async fn a_topic_of_one_hour_waits_for_its_table_unless_that_is_large() {
-    assert_eq!(expire_an_hour(false).await, (0, "1000".into()));
-    assert_eq!(expire_an_hour(true).await, (1_000, "1000".into()));
+    assert_eq!(Box::pin(expire_an_hour(false)).await, (0, "1000".into()));
+    assert_eq!(Box::pin(expire_an_hour(true)).await, (1_000, "1000".into()));
 }
 
 #[tokio::test]
